@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
@@ -12,7 +13,6 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 func newKeyspaceList(f *remote.Flags) *cobra.Command {
@@ -89,8 +89,8 @@ func wideKeyspaceRows(t *display.Table, spaces []client.Keyspace) {
 	for _, k := range spaces {
 		t.Row(k.Name, describeForm(k),
 			groupedBound(k.Issued, issuedDoubt(k)), groupedBound(k.Left, leftDoubt(k)), lastsBriefly(k),
-			k.Length, numtext.Grouped(k.Size), numtext.Grouped(k.Unused), numtext.Grouped(k.Used),
-			numtext.Grouped(k.Buffered), numtext.Grouped(k.Lost),
+			k.Length, humanize.Comma(int64(k.Size)), humanize.Comma(int64(k.Unused)), humanize.Comma(int64(k.Used)),
+			humanize.Comma(int64(k.Buffered)), humanize.Comma(int64(k.Lost)),
 			fmt.Sprintf("%.1f", k.Rate), exhaustion(k))
 	}
 }
@@ -120,7 +120,7 @@ func describeForm(k client.Keyspace) string {
 // groupedBound is bound with separators in the number.
 func groupedBound(count uint64, doubt string) string {
 	if doubt == "" {
-		return numtext.Grouped(count)
+		return humanize.Comma(int64(count))
 	}
-	return "<=" + numtext.Grouped(count)
+	return "<=" + humanize.Comma(int64(count))
 }

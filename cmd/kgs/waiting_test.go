@@ -13,7 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
@@ -29,7 +29,7 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 	noLeader := clitest.Answer(http.StatusServiceUnavailable, `{"status":503,"code":"no_leader","title":"The cluster has no leader"}`)
 	url := clitest.API(t, map[string]http.HandlerFunc{
 		"/v1/": func(w http.ResponseWriter, r *http.Request) {
-			interrupt.Sleep(r.Context(), 2*time.Second) // a node holds a request while it waits for a leader
+			cancelable.Sleep(r.Context(), 2*time.Second) // a node holds a request while it waits for a leader
 			noLeader(w, r)
 		},
 		"GET /readyz": func(w http.ResponseWriter, _ *http.Request) {

@@ -10,10 +10,11 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/retryafter"
 )
 
 var (
@@ -179,8 +180,7 @@ func readError(response *http.Response, body []byte) *Error {
 		e.Detail = "it redirects to " + location + ", which may be the address to use"
 	}
 
-	seconds, _ := strconv.Atoi(header.Get("Retry-After")) // 0 if absent, or a date
-	e.RetryAfter = time.Duration(max(seconds, 0)) * time.Second
+	e.RetryAfter = retryafter.Of(header, time.Now())
 	e.Status, e.Node, e.logged = response.StatusCode, header.Get("X-Kgs-Node"), header.Get("X-Kgs-Index") != ""
 	e.Title = cmp.Or(e.Title, http.StatusText(response.StatusCode))
 	return e

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // Message is an error or a note as data, for a front end that has no flags.
@@ -47,9 +49,9 @@ func (a Advice) when(condition string) Advice {
 func (a Advice) flag() string {
 	switch a.Option {
 	case "map":
-		return "--map " + shellWord(cmp.Or(a.Column, "COLUMN")+"="+cmp.Or(a.Value, "FIELD"))
+		return "--map " + shelltext.Join(clip(cmp.Or(a.Column, "COLUMN"))+"="+cmp.Or(a.Value, "FIELD"))
 	case "ignore":
-		return "--ignore " + shellWord(a.Column)
+		return "--ignore " + shelltext.Join(clip(a.Column))
 	case "format":
 		return "--from " + a.Value
 	}

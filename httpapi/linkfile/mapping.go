@@ -198,13 +198,3 @@ func (m *mapping) bind(c *columns) {
 }
 
 func (m *mapping) keepsDomains(c *columns) bool { return c.export || m.KeepDomains || m.Restore }
-
-var plainWord = lazy.Regexp(`^[\pL\d_.=/:-]+$`)
-
-// shellWord quotes text for a shell, if it needs that.
-func shellWord(text string) string {
-	if plainWord().MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(clip(text), "'", `'\''`) + "'"
-}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
 // OtherKeyError is the fault of a row whose short URL has another key than the row. A spreadsheet
@@ -154,7 +155,7 @@ func storedDomain(name string) string {
 }
 
 func (d *draft) otherDomainError(home, target string) error {
-	advice := "use --domain " + shellWord(home) + " for the rows of that domain"
+	advice := "use --domain " + shelltext.Join(clip(home)) + " for the rows of that domain"
 	switch {
 	case !d.m.keepsDomains(d.c) && d.c.has(fieldDomain):
 		advice = "use --keep-domains"

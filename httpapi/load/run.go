@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // MaxClients is the maximum of Config.Clients. Each client has a connection.
@@ -180,7 +182,7 @@ func (r *Run) drive(ctx context.Context, client int) {
 			continue
 		}
 
-		sleep(ctx, pause)
+		cancelable.Sleep(ctx, pause)
 		pause = min(2*pause, maxPause)
 	}
 }
@@ -207,22 +209,14 @@ func (r *Run) next(ctx context.Context) (due time.Time, more bool) {
 		return due, false
 	}
 
-	sleep(ctx, due.Sub(now))
+	if due.After(now) { // a run that is behind needs no timer
+		cancelable.Sleep(ctx, due.Sub(now))
+	}
 	return due, ctx.Err() == nil
 }
 
 func (r *Run) isOver(t time.Time) bool {
 	return r.stopped.Load() || r.config.Duration > 0 && t.Sub(r.began) >= r.config.Duration
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // Stop prevents new operations.

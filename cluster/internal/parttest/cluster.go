@@ -12,13 +12,13 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Node says how a simulated node answers.
@@ -88,7 +88,7 @@ func FormedCluster(t *testing.T, version uint32, voters ...string) *Cluster {
 func (c *Cluster) answer(ctx context.Context, to mux.Identity, _ []byte) ([]byte, error) {
 	n := c.node(to.NodeID)
 	if n.Hangs {
-		await.Sleep(ctx, time.Minute)
+		cancelable.Sleep(ctx, time.Minute)
 	}
 	if n.Hangs || n.Down {
 		return nil, errors.New("no answer")

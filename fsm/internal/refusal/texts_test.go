@@ -64,7 +64,7 @@ func sourceFiles(t *testing.T) (paths []string) {
 		}
 	}
 
-	for _, dir := range []string{"..", "../../keyspace", "../../../internal/numtext"} {
+	for _, dir := range []string{"..", "../../keyspace"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			paths = append(paths, path)
 			return err

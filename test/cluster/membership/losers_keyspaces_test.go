@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -33,7 +34,7 @@ func TestALoserBurnsOnlyTheKeySpacesThatItHasUsed(t *testing.T) {
 					if how == "yields" {
 						burned, err := yieldN3(t, c)
 						check.NoError(t, err)
-						check.Contains(t, burned, fmt.Sprintf("%s of %q", numtext.Grouped(statsOf(t, winner, used).Burned), used))
+						check.Contains(t, burned, fmt.Sprintf("%s of %q", humanize.Comma(int64(statsOf(t, winner, used).Burned)), used))
 					} else {
 						rejoinN3(t, c)
 					}

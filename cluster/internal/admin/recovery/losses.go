@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 // maxListed limits the gaps, the batches and the links that Damage.Lost names one by one.
@@ -95,7 +96,7 @@ func (l *losses) addBatch(batch *pb.TakeCodes, result *pb.Result, millis int64) 
 	}
 
 	line := fmt.Sprintf("the batch of %s codes in %q with the label %q, issued at %s UTC",
-		numtext.Grouped(batch.Count), batch.Keyspace, batch.Label, formatTime(millis))
+		humanize.Comma(int64(batch.Count)), batch.Keyspace, batch.Label, formatTime(millis))
 	switch result.Code {
 	case pb.Code_OK, pb.Code_KEYSPACE_NOT_FOUND:
 		l.batches = append(l.batches, line)
@@ -138,7 +139,7 @@ func (l *losses) lines() []string {
 		lines = append(lines, fmt.Sprintf("the key space %q, which has used about %s keys in the readable entries: create it again with the same settings, "+
 			"and with a --floor of that number plus a tenth of all its keys, "+
 			"plus the highest floor that it had, plus one margin for each earlier recovery and each restore that needed a floor; "+
-			"then repeat its exclusions", name, numtext.Grouped(l.positions[name])))
+			"then repeat its exclusions", name, humanize.Comma(int64(l.positions[name]))))
 	}
 	if l.err != nil {
 		lines = append(lines, fmt.Sprintf("perhaps more, because the later entries cannot be tried: %v", l.err))
@@ -151,5 +152,5 @@ func shortened(lines []string, what string) []string {
 	if len(lines) <= maxListed {
 		return lines
 	}
-	return append(lines[:maxListed], fmt.Sprintf("more %s: %s", what, numtext.Grouped(uint64(len(lines)-maxListed))))
+	return append(lines[:maxListed], fmt.Sprintf("more %s: %s", what, humanize.Comma(int64(len(lines)-maxListed))))
 }

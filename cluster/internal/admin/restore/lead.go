@@ -10,11 +10,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -174,7 +174,7 @@ func (r *Runner) lead(ctx context.Context, id string) {
 			}
 		}
 
-		await.Sleep(ctx, wait)
+		cancelable.Sleep(ctx, wait)
 	}
 }
 

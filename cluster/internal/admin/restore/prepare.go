@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/dustin/go-humanize"
+
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/internal/numtext"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -81,7 +82,7 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 	room := int64(cmp.Or(job.Request.StateSize, job.Request.Size))
 	err := r.cfg.Dir.Disk.RoomFor(room)
 	if err != nil {
-		err = fmt.Errorf("%w, and another %s for the new state", err, numtext.Bytes(room))
+		err = fmt.Errorf("%w, and another %s for the new state", err, humanize.Bytes(uint64(room)))
 	}
 
 	for round := 0; err == nil && ctx.Err() == nil; round++ {
@@ -95,7 +96,7 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 			p.percent = 100
 			report()
 		}
-		await.Sleep(ctx, prepareTick)
+		cancelable.Sleep(ctx, prepareTick)
 		err = r.cfg.Dir.Disk.RoomFor(0) // full disks stop all changes, and without changes nothing calls progress
 	}
 

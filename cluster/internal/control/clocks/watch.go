@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Cluster is what Run needs of the node.
@@ -51,7 +51,7 @@ func (c *Clock) Verify(ctx context.Context, poller *peers.Poller) {
 	defer cancel()
 	for !c.isSure() && ctx.Err() == nil {
 		c.compare(ctx, poller)
-		await.Sleep(ctx, verifyRetry)
+		cancelable.Sleep(ctx, verifyRetry)
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Disconnects records when each peer last closed a connection. Create it with NewDisconnects.
@@ -52,7 +52,7 @@ func (d *Detector) probe(ctx context.Context, leader forward.Ref) evidence {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
+	for ; ctx.Err() == nil; cancelable.Sleep(ctx, probeRetry) {
 		if d.cfg.Transport.Silence() >= d.cfg.Heartbeat {
 			return silent
 		}

@@ -26,13 +26,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -241,7 +241,7 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (t
 	delay := d.wait(turnDelay, 4) + syncs // a vote may need a new connection
 
 	term, end := gone.Term, time.Now().Add(time.Duration(turn)*delay)
-	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
+	for ; ctx.Err() == nil; cancelable.Sleep(ctx, probeRetry) {
 		if now := d.cfg.Raft.CurrentTerm(); now != term { // another node is a candidate, but may fail
 			term, end = now, time.Now().Add(time.Duration(max(turn, 1))*delay)
 		}

@@ -10,13 +10,13 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -87,7 +87,7 @@ func (r *Reachability) Run(ctx context.Context) {
 		}
 
 		r.mu.Unlock()
-		await.Sleep(leader.Context(), callOften)
+		cancelable.Sleep(leader.Context(), callOften)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // a healthy member.
 func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 	missed := map[raft.ServerID]time.Duration{}
-	await.Sleep(ctx, deadTick) // each probe stands for the time before it
+	cancelable.Sleep(ctx, deadTick) // each probe stands for the time before it
 	for members := range m.cfg.Peers.Watch(ctx, deadTick) {
 		voters := 0
 		for _, member := range members {

@@ -10,12 +10,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // A node acknowledges a write only after it has applied it, and a removed node receives no more
@@ -42,7 +42,7 @@ func (m *Manager) awaitDrained(ctx context.Context, member raft.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 
-	for start := time.Now(); ; await.Sleep(ctx, leavePoll) {
+	for start := time.Now(); ; cancelable.Sleep(ctx, leavePoll) {
 		err := m.askToLeave(ctx, member)
 		switch {
 		case errors.Is(err, failure.ErrBusy):
@@ -117,7 +117,7 @@ func (d *Departure) AwaitRemoval(ctx context.Context, removed func() error) erro
 	d.end.Do(func() { close(d.drained) })
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
-	for await.Sleep(ctx, leavePoll); ctx.Err() == nil; await.Sleep(ctx, leavePoll) {
+	for cancelable.Sleep(ctx, leavePoll); ctx.Err() == nil; cancelable.Sleep(ctx, leavePoll) {
 		if err := removed(); err != nil {
 			return err
 		}

@@ -10,13 +10,13 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Registrar is the task that records a node in the table of nodes.
@@ -39,7 +39,7 @@ const registerRetry = 200 * time.Millisecond
 // waits until this node has the initial state of the cluster.
 func (r Registrar) Register(ctx context.Context) {
 	for ctx.Err() == nil && r.Reads.AwaitFormed(ctx) != nil {
-		await.Sleep(ctx, registerRetry)
+		cancelable.Sleep(ctx, registerRetry)
 	}
 	for ctx.Err() == nil {
 		if err := r.registerOnce(ctx); err == nil {
@@ -48,7 +48,7 @@ func (r Registrar) Register(ctx context.Context) {
 			r.Fail(err)
 			return
 		}
-		await.Sleep(ctx, registerRetry)
+		cancelable.Sleep(ctx, registerRetry)
 	}
 }
 

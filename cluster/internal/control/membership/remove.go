@@ -10,11 +10,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // removal specifies a node to remove, and the conditions.
@@ -187,7 +187,7 @@ const (
 // for the voter to notice that it lags: the very next write may need it.
 func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
 	committed := m.cfg.Raft.CommitIndex()
-	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
+	for start := time.Now(); ; cancelable.Sleep(ctx, storeTick) {
 		member := m.cfg.Peers.Ask(ctx, s)
 		if member.Err == nil && member.Unreplicated == nil && member.Status.LastLog < committed {
 			member.Unreplicated = fmt.Errorf("its log is at index %d of %d", member.Status.LastLog, committed)

@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // A sick leader keeps sending heartbeats, so nobody replaces it. It cannot use raft's transfer
@@ -112,7 +112,7 @@ func (m *Mover) resign(ctx context.Context, term uint64, why *leadership.Reason,
 
 	ctx, cancel := context.WithTimeout(ctx, resignAfter)
 	defer cancel()
-	for ; ctx.Err() == nil; await.Sleep(ctx, successorPoll) {
+	for ; ctx.Err() == nil; cancelable.Sleep(ctx, successorPoll) {
 		status := m.cfg.Peers.Ask(ctx, successor).Status // this node's raft learns it late
 		if status.GetLeading() && status.GetTerm() > term {
 			return nil

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -21,7 +21,7 @@ func (m *Mover) AwaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()
 
-	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, stopPoll) {
+	for began := time.Now(); ctx.Err() == nil; cancelable.Sleep(ctx, stopPoll) {
 		leader, waited := m.cfg.Router.Current(), time.Since(began) > stoppedTogether
 		switch leader.ID {
 		case m.cfg.Node:

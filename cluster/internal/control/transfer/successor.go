@@ -10,10 +10,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a
@@ -67,7 +67,7 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
 
-	for start := time.Now(); ; await.Sleep(ctx, successorPoll) {
+	for start := time.Now(); ; cancelable.Sleep(ctx, successorPoll) {
 		found := slices.DeleteFunc(m.candidates(ctx, voters, why), func(c candidate) bool {
 			return to != "" && string(c.ID) != to
 		})

@@ -26,6 +26,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 var (
@@ -204,7 +205,7 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 func (m *Mover) awaitSuccessor(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
 	defer cancel()
-	for ; ctx.Err() == nil; await.Sleep(ctx, time.Millisecond) {
+	for ; ctx.Err() == nil; cancelable.Sleep(ctx, time.Millisecond) {
 		if _, id := m.cfg.Raft.LeaderWithID(); id != "" {
 			return
 		}
@@ -226,7 +227,7 @@ func (m *Mover) OnClose(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ErrInProgress
 		}
-		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
+		cancelable.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
 	}
 
 	to, chosen := m.successor(ctx, "", leaving)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -35,7 +35,7 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 		start := time.Now()
 		journal, err := t.Machine.VisitJournal()
 		if err != nil || !r.isDue(journal, start) {
-			await.Sleep(ctx, foldTick)
+			cancelable.Sleep(ctx, foldTick)
 			continue
 		}
 
@@ -47,9 +47,9 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 		}
 
 		if t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: fold}}) != nil {
-			await.Sleep(ctx, foldTick)
+			cancelable.Sleep(ctx, foldTick)
 		} else if !urgent {
-			await.Sleep(ctx, min(time.Since(start), time.Second)) // leave half of the time to other writes
+			cancelable.Sleep(ctx, min(time.Since(start), time.Second)) // leave half of the time to other writes
 		}
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -98,6 +98,6 @@ func (t *Tasks) awaitMembers(ctx context.Context, index uint64, limit time.Durat
 	members, _ := t.Members.Poll(ctx, peers.All) // none if the node is stopping
 	lags := func(m peers.Member) bool { return m.Err == nil && m.Status.Applied < index }
 	if slices.ContainsFunc(members, lags) {
-		await.Sleep(ctx, limit)
+		cancelable.Sleep(ctx, limit)
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // InitialLogLimit is the number of entries to retain until their size is known.
@@ -110,7 +110,7 @@ func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, sn
 		if r.AppliedIndex() >= last && snapshot() == nil {
 			return
 		}
-		await.Sleep(ctx, logSizeInterval/10)
+		cancelable.Sleep(ctx, logSizeInterval/10)
 	}
 }
 

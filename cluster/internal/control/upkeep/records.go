@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 func (t *Tasks) ExpireRecords(ctx context.Context) {
 	for range pace.NowAndTicks(ctx, expiryTick) {
 		for ctx.Err() == nil && t.shouldExpire() && t.expireStep(ctx) {
-			await.Sleep(ctx, expiryPause)
+			cancelable.Sleep(ctx, expiryPause)
 		}
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Proposer is what the tasks need of [propose.Proposer].
@@ -31,7 +31,7 @@ func (s *share) yield(ctx context.Context, began time.Time) (paused bool) {
 	s.seen = submissions
 
 	if !isAlone {
-		await.Sleep(ctx, time.Since(began))
+		cancelable.Sleep(ctx, time.Since(began))
 	}
 	return !isAlone
 }

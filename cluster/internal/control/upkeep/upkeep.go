@@ -12,11 +12,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Tasks are the leader's background tasks. Each runs until its context ends.
@@ -40,7 +40,7 @@ func (t *Tasks) Propose(ctx context.Context, cmd *pb.Command) error {
 // afterChanges calls work at each tick, unless it has reported true and the state's revision is
 // still the same.
 func (t *Tasks) afterChanges(ctx context.Context, tick time.Duration, work func(context.Context) (done bool)) {
-	for done := uint64(0); ctx.Err() == nil; await.Sleep(ctx, tick) {
+	for done := uint64(0); ctx.Err() == nil; cancelable.Sleep(ctx, tick) {
 		if revision := t.Machine.Revision(); revision != done && work(ctx) {
 			done = revision
 		}
@@ -99,7 +99,7 @@ func (t *Tasks) SweepWebhooks(ctx context.Context) {
 			}
 			start := time.Now()
 			if t.Propose(ctx, &pb.Command{Op: &pb.Command_SweepWebhook{SweepWebhook: op}}) != nil {
-				await.Sleep(ctx, sweepRetry)
+				cancelable.Sleep(ctx, sweepRetry)
 				break
 			}
 			share.yield(ctx, start)

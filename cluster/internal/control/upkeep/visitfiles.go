@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/protobuf/encoding/protodelim"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -132,7 +132,7 @@ func replay(ctx context.Context, file *bytes.Reader, record func(context.Context
 			if errors.Is(err, fsm.ErrInvalidCommand) || ctx.Err() != nil {
 				return err
 			}
-			await.Sleep(ctx, replayRetry)
+			cancelable.Sleep(ctx, replayRetry)
 		}
 	}
 	return nil

@@ -22,17 +22,6 @@ import (
 	"time"
 )
 
-// Sleep returns after d, or when ctx ends.
-func Sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}
-
 // MaxRequestTime limits how long a request waits. It is a little more than the longest deadline
 // that clients may set.
 const MaxRequestTime = 35 * time.Second

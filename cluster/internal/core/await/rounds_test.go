@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -75,11 +76,11 @@ func TestRoundsAnswersAreNeverOlderThanTheQuestion(t *testing.T) {
 			var all sync.WaitGroup
 			for _, d := range delays {
 				all.Go(func() {
-					Sleep(t.Context(), time.Duration(d))
+					cancelable.Sleep(t.Context(), time.Duration(d))
 					asked := now()
 					told, err := r.Do(t.Context(), func() (uint64, error) {
 						truth := now()
-						Sleep(t.Context(), time.Duration(asking))
+						cancelable.Sleep(t.Context(), time.Duration(asking))
 						return truth, nil
 					})
 					if err != nil || told < asked {

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -117,9 +118,9 @@ func TestRetryGivesUpAnOldLeader(t *testing.T) {
 		lead("old", 1)
 		start := time.Now()
 		go func() {
-			await.Sleep(t.Context(), 100*time.Millisecond)
+			cancelable.Sleep(t.Context(), 100*time.Millisecond)
 			lead("", 2)
-			await.Sleep(t.Context(), 100*time.Millisecond)
+			cancelable.Sleep(t.Context(), 100*time.Millisecond)
 			lead("new", 3)
 		}()
 		var asked []string
@@ -170,7 +171,7 @@ func TestRetryEndsWithTheNode(t *testing.T) {
 				r.ctx, stop = context.WithCancel(r.ctx)
 				lead("n1", 1)
 				go func() {
-					await.Sleep(t.Context(), time.Second)
+					cancelable.Sleep(t.Context(), time.Second)
 					stop()
 				}()
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
@@ -13,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // fillRetry is the pause after a failed lease.
@@ -171,13 +171,13 @@ func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, e
 	switch {
 	case fullDisk != "" || errors.Is(err, failure.ErrDiskFull):
 		// The disk guard has logged this already.
-		await.Sleep(ctx, disk.RetryInterval)
+		cancelable.Sleep(ctx, disk.RetryInterval)
 	case !is.cfg.Leadership.Paused() && reason != lastWarning:
 		lastWarning = reason
 		is.cfg.Log.Warn("no keys leased", "keyspace", space, "reason", err)
 	}
 
-	await.Sleep(ctx, fillRetry)
+	cancelable.Sleep(ctx, fillRetry)
 	return lastWarning
 }
 

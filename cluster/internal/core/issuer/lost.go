@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // lostDelay is the pause before each attempt of CountLost. It keeps the entry out of the way of
@@ -21,7 +21,7 @@ const lostDelay = time.Second
 // some back. In an idle key space neither happens, so CountLost triggers the count by giving back zero keys.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
-		await.Sleep(ctx, lostDelay)
+		cancelable.Sleep(ctx, lostDelay)
 		if ctx.Err() != nil {
 			return
 		}

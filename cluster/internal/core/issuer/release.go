@@ -8,12 +8,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Enter reports whether the caller may propose commands and borrow buffered keys for new links. It reports
@@ -52,7 +52,7 @@ func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
 	defer cancel()
 
 	for is.borrowers.Load() > 0 && ctx.Err() == nil {
-		await.Sleep(ctx, time.Millisecond)
+		cancelable.Sleep(ctx, time.Millisecond)
 	}
 }
 

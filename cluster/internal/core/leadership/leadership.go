@@ -30,6 +30,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // State tells other parts whether this node leads. [Leadership] implements it.
@@ -192,7 +193,7 @@ func (l *Leadership) AwaitEnd(term uint64) {
 func (l *Leadership) AwaitRetired(ctx context.Context) {
 	served := l.lastServed.Load()
 	for l.lastRetired.Load() != served && ctx.Err() == nil {
-		await.Sleep(ctx, 10*time.Millisecond)
+		cancelable.Sleep(ctx, 10*time.Millisecond)
 	}
 }
 
@@ -220,7 +221,7 @@ func (l *Leadership) AwaitCommit(ctx context.Context) error {
 		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return err
 		}
-		await.Sleep(ctx, 100*time.Millisecond)
+		cancelable.Sleep(ctx, 100*time.Millisecond)
 	}
 
 	// A node that is closing anyway has not failed.

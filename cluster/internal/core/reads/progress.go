@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -102,7 +102,7 @@ func (r *Reader) Run(ctx context.Context, onCaughtUp func()) {
 	for ctx.Err() == nil {
 		askedAt := time.Now()
 		if err := r.tryCatchUp(ctx); err != nil {
-			await.Sleep(ctx, catchUpRetry)
+			cancelable.Sleep(ctx, catchUpRetry)
 			continue
 		}
 

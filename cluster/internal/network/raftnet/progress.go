@@ -7,10 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-
-	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 // Phase is a step in the transfer of a snapshot. With a large state, each can take minutes.
@@ -37,19 +36,19 @@ func (p Progress) String() string {
 	var text string
 	switch p.Phase {
 	case Measuring:
-		text = fmt.Sprintf("measuring it on the leader, %s so far", numtext.Bytes(p.Count))
+		text = fmt.Sprintf("measuring it on the leader, %s so far", humanize.Bytes(uint64(p.Count)))
 	case Copying:
 		text = "copying it"
 	case Installing:
 		text = "installing it"
 	case CatchingUp:
-		text = fmt.Sprintf("applying the writes since then, %s log entries left", numtext.Grouped(uint64(p.Count)))
+		text = fmt.Sprintf("applying the writes since then, %s log entries left", humanize.Comma(int64(p.Count)))
 	default:
 		return "no transfer"
 	}
 
 	if p.Total > 0 {
-		text += fmt.Sprintf(", %d%% of %s", 100*p.Count/p.Total, numtext.Bytes(p.Total))
+		text += fmt.Sprintf(", %d%% of %s", 100*p.Count/p.Total, humanize.Bytes(uint64(p.Total)))
 	}
 	return fmt.Sprintf("step %d of %d, %s", p.Phase, CatchingUp, text)
 }

@@ -6,13 +6,13 @@ import (
 	"io/fs"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/dustin/go-humanize"
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -208,7 +208,7 @@ func (d *Dir) RewriteState() error {
 
 	size := int64(stats.DiskBytes)
 	if err := d.Disk.RoomFor(size); err != nil {
-		return fmt.Errorf("%w, and another %s to write the state again", err, numtext.Bytes(size))
+		return fmt.Errorf("%w, and another %s to write the state again", err, humanize.Bytes(uint64(size)))
 	}
 	return d.Pinned.Explain(d.DB.Rewrite())
 }

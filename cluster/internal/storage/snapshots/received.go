@@ -9,9 +9,9 @@ import (
 	"math/rand/v2"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/dustin/go-humanize"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 // bytesPerSync spreads the writes of an arriving snapshot over its transfer. One sync of 500 MB at the
@@ -36,7 +36,7 @@ func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Rea
 	// Restoring the snapshot takes about the same amount of space again. Compressed rows can take
 	// more; if that is missing, the restore fails, and the status shows its error.
 	if err := s.Room(2 * size); err != nil {
-		return nil, fmt.Errorf("%w, and another %s to receive and install the state", err, numtext.Bytes(2*size))
+		return nil, fmt.Errorf("%w, and another %s to receive and install the state", err, humanize.Bytes(uint64(2*size)))
 	}
 
 	k := &Received{store: s, path: s.path(fmt.Sprintf("arriving-%016x", rand.Uint64()), ".data"), End: end, Size: size}

@@ -7,9 +7,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -89,7 +90,7 @@ func (c Comeback) Describe(now time.Time) string {
 	case 1:
 		return "1 returned key comes back " + c.when(now)
 	}
-	return fmt.Sprintf("%s returned keys come back %s", numtext.Grouped(c.Keys), c.when(now))
+	return fmt.Sprintf("%s returned keys come back %s", humanize.Comma(int64(c.Keys)), c.when(now))
 }
 
 func (c Comeback) when(now time.Time) string {

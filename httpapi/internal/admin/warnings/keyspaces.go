@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
@@ -48,7 +49,7 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 	}
 
 	w := client.Warning{
-		Message:      fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, numtext.Grouped(space.Left), numtext.Grouped(space.Size)),
+		Message:      fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, humanize.Comma(int64(space.Left)), humanize.Comma(int64(space.Size))),
 		Keyspace:     space.Name,
 		RequestsFail: space.Left == 0,
 	}

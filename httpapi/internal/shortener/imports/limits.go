@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
@@ -54,7 +55,7 @@ func unpack(ctx context.Context, file []byte) ([]byte, error) {
 		return file, nil
 	}
 
-	unpacked, err := rowfile.Gunzip(readerOf(ctx, file))
+	unpacked, err := rowfile.Gunzip(cancelable.Reader(ctx, bytes.NewReader(file)))
 	if err == nil {
 		size := binary.LittleEndian.Uint32(file[len(file)-4:]) // of the last member: RFC 1952, 2.3.1
 		file, err = readAtMost(unpacked, int64(size), maxFile, errUnpacked)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/retryafter"
 )
 
 const (
@@ -118,12 +119,7 @@ func outcomeOf(r *http.Response) outcome {
 		o.failure += "; redirects are not followed, so give the webhook the final URL"
 	}
 
-	after := r.Header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
-		o.retryAfter = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(after); err == nil {
-		o.retryAfter = time.Until(at)
-	}
+	o.retryAfter = retryafter.Of(r.Header, time.Now())
 	return o
 }
 

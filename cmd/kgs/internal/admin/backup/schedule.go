@@ -15,8 +15,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Schedule holds a node's settings for scheduled backups.
@@ -172,7 +172,7 @@ var errBehind = errors.New("this node is not up to date")
 // run writes backups until ctx ends.
 func (b *scheduler) run(ctx context.Context) {
 	wait := min(b.every, time.Second) // lets the node start up
-	for interrupt.Sleep(ctx, wait) {
+	for cancelable.Sleep(ctx, wait) {
 		wait = min(b.every, checkInterval)
 		err := b.runDue(ctx)
 		if errors.Is(err, errBehind) {

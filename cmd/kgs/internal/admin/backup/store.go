@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/bucket"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // store is a directory or bucket for backups. Several nodes may share it.
@@ -104,7 +104,7 @@ func (b bucketStore) Write(ctx context.Context, name string, write func(io.Write
 	defer done()
 
 	touching.Go(func() {
-		for interrupt.Sleep(uploading, checkInterval) {
+		for cancelable.Sleep(uploading, checkInterval) {
 			_ = b.Touch(uploading, marker) // at worst, another node writes an extra backup
 		}
 	})

@@ -16,9 +16,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -82,7 +82,7 @@ func (c *fakeCluster) isPast(d time.Duration) bool { return time.Since(c.started
 // hold delays a request that arrives between two times until the second one.
 func (c *fakeCluster) hold(r *request, from, to time.Duration) error {
 	if c.isPast(from) && !c.isPast(to) {
-		interrupt.Sleep(r.ctx, to-time.Since(c.started))
+		cancelable.Sleep(r.ctx, to-time.Since(c.started))
 	}
 	return r.ctx.Err()
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/attempt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -52,7 +52,7 @@ func TestRetriedVisitsAreReported(t *testing.T) {
 func TestVisitNeedsARetryOnlyIfItsFirstAttemptIsNotAnswered(t *testing.T) {
 	after := func(delay time.Duration) func(*request) error {
 		return func(r *request) error {
-			interrupt.Sleep(r.ctx, delay)
+			cancelable.Sleep(r.ctx, delay)
 			return nil
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -57,7 +57,7 @@ func newest(views []view) (status client.ClusterStatus) {
 // node takes a second to answer while another one is silent.
 func (l *leaders) watch(ctx context.Context, cs *clients) {
 	var polls sync.WaitGroup
-	for n := 0; interrupt.Sleep(ctx, pollInterval); n++ {
+	for n := 0; cancelable.Sleep(ctx, pollInterval); n++ {
 		polls.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, cs.patience())
 			defer cancel()

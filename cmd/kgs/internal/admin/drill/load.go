@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -55,7 +55,7 @@ func (d *drill) sendLoad(ctx context.Context) {
 
 // awaitTurn waits until a request is due, and takes a slot. It returns false if ctx ends first.
 func awaitTurn(ctx context.Context, due time.Time, slots chan<- struct{}) bool {
-	if !interrupt.Sleep(ctx, time.Until(due)) {
+	if !cancelable.Sleep(ctx, time.Until(due)) {
 		return false
 	}
 

@@ -9,9 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
 const (
@@ -61,7 +62,7 @@ func checkKeyspace(space client.Keyspace, keys int) error {
 		return cli.Local(fmt.Errorf("the key space %s is redeemable, so the drill would issue valid codes: choose another --keyspace", space.Name))
 	case uint64(keys) > space.Left/100*maxPercent:
 		return cli.Local(fmt.Errorf("the drill would use %s, over %d%% of the %s that the key space %s has left: lower --rate or --duration, or choose another --keyspace",
-			counted(keys, "key"), maxPercent, numtext.Grouped(space.Left), space.Name))
+			counted(keys, "key"), maxPercent, humanize.Comma(int64(space.Left)), space.Name))
 	}
 	return nil
 }

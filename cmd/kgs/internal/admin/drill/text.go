@@ -5,13 +5,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/numtext"
 )
 
-func grouped(n int) string { return numtext.Grouped(uint64(n)) }
+func grouped(n int) string { return humanize.Comma(int64(n)) }
 
 // counted returns a count with its noun, such as "1 link" or "1,500 links".
 func counted(n int, noun string) string {

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/attempt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -133,7 +133,7 @@ func (v *verifier) read(ctx context.Context) {
 		if v.isSilent() {
 			return
 		}
-		interrupt.Sleep(ctx, retryPause)
+		cancelable.Sleep(ctx, retryPause)
 	}
 }
 

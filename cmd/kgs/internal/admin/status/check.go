@@ -15,10 +15,10 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/internal/attempt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -126,7 +126,7 @@ func (r rollout) await(ctx context.Context, f *remote.Flags) []readiness {
 			errors.Is(err, errNotOneCluster) ||
 			errors.Is(err, errLacksAddresses) ||
 			time.Until(deadline) < checkPause ||
-			!interrupt.Sleep(ctx, checkPause) {
+			!cancelable.Sleep(ctx, checkPause) {
 			return answers
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -97,7 +97,7 @@ func (w *watcher) poll(ctx context.Context) (client.ClusterStatus, error) {
 	for i := range w.clients {
 		at := (w.current + i) % len(w.clients)
 		go func() {
-			interrupt.Sleep(ctx, time.Duration(i)*nextAfter)
+			cancelable.Sleep(ctx, time.Duration(i)*nextAfter)
 			status, err := w.clients[at].ClusterStatus(ctx)
 			answers <- answer{at, status, err}
 		}()

@@ -4,11 +4,12 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap/zapcore"
+
+	"github.com/kgs-cluster/kgs/internal/retryafter"
 )
 
 // refusedError is a failed order, with the header of the CA's last refusal.
@@ -26,14 +27,12 @@ var retryAfter = regexp.MustCompile(`retry after (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d
 // it does not say.
 func advisedWait(err error, now time.Time) time.Duration {
 	refused, _ := errors.AsType[refusedError](err)
-	text := refused.header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
+	found := retryAfter.FindStringSubmatch(err.Error())
+	if wait := retryafter.Of(refused.header, now); wait > 0 || found == nil {
+		return wait
 	}
-	end, invalid := http.ParseTime(text)
-	if found := retryAfter.FindStringSubmatch(err.Error()); invalid != nil && found != nil {
-		end, _ = time.Parse(time.DateTime, found[1])
-	}
+
+	end, _ := time.Parse(time.DateTime, found[1]) // the zero time means no wait
 	return max(end.Sub(now), 0)
 }
 

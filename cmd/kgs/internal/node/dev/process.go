@@ -12,8 +12,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // nodeProcess is a node as a child process. Its stderr is its log file, so it can continue if
@@ -138,7 +138,7 @@ func awaitReady(ctx context.Context, n node) error {
 		if ctx.Err() == nil || last == nil {
 			last = err
 		}
-		if !interrupt.Sleep(ctx, readyPoll) {
+		if !cancelable.Sleep(ctx, readyPoll) {
 			return fmt.Errorf("not ready after %s: %w", readyTimeout, last)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // process is a running or ended node.
@@ -211,7 +211,7 @@ func (s *supervisor) wasRemoved(i int) bool {
 
 // relaunch starts a node after the delay. It returns false if ctx ends first.
 func (s *supervisor) relaunch(ctx context.Context, i int) bool {
-	for interrupt.Sleep(ctx, s.restartAfter) {
+	for cancelable.Sleep(ctx, s.restartAfter) {
 		err := s.launch(i)
 		if err == nil {
 			return true

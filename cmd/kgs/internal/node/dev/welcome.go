@@ -14,9 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
@@ -88,7 +88,7 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 			api.Close()
 		}
 
-		if !interrupt.Sleep(ctx, leaderPoll) {
+		if !cancelable.Sleep(ctx, leaderPoll) {
 			return nil, "", status, fmt.Errorf("no leader after %s: %w", readyTimeout, remote.Explain(errors.Join(err, ctx.Err())))
 		}
 	}
@@ -105,7 +105,7 @@ func makeLeader(ctx context.Context, api *client.Client, status client.ClusterSt
 		if now, err := api.ClusterStatus(ctx); err == nil && now.Leader != "" {
 			status = now
 		}
-		if status.Leader != id && (client.HasCode(err, client.CodeForbidden) || !interrupt.Sleep(ctx, leaderPoll)) {
+		if status.Leader != id && (client.HasCode(err, client.CodeForbidden) || !cancelable.Sleep(ctx, leaderPoll)) {
 			return status, cmp.Or(err, ctx.Err())
 		}
 	}
@@ -225,7 +225,7 @@ func (v summary) table(t *display.Table) {
 
 // watchLeader reports new leaders until ctx ends.
 func (s *supervisor) watchLeader(ctx context.Context, api *client.Client, leader string) {
-	for interrupt.Sleep(ctx, leaderPoll) {
+	for cancelable.Sleep(ctx, leaderPoll) {
 		if status, err := api.ClusterStatus(ctx); err == nil {
 			leader = s.announce(status.Leader, leader)
 		}

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Frequent garbage collection slows down requests: with GOGC=200, a leader creates a quarter
@@ -95,7 +95,7 @@ func (p Plan) Enforce(ctx context.Context) {
 
 	tune()
 	go func() {
-		for interrupt.Sleep(ctx, tunePeriod) {
+		for cancelable.Sleep(ctx, tunePeriod) {
 			tune()
 		}
 	}()

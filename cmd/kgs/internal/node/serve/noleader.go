@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 // warnWithoutLeader logs what to do while a member has no leader, until ctx ends.
 func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hclog.Logger) {
 	var since, warned time.Time
-	for interrupt.Sleep(ctx, leaderCheck) {
+	for cancelable.Sleep(ctx, leaderCheck) {
 		checks := map[string]cluster.Check{}
 		for _, check := range ready() {
 			checks[check.Name] = check

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // warnAboutAddrs logs why other machines may be unable to reach the node, and repeats that until
@@ -21,7 +21,7 @@ func (p *process) warnAboutAddrs(node *cluster.Node) {
 		for _, warning := range warnings {
 			p.log.Warn(warning)
 		}
-		if !interrupt.Sleep(p.running, leaderReminder) || !slices.ContainsFunc(node.Ready(), fails) {
+		if !cancelable.Sleep(p.running, leaderReminder) || !slices.ContainsFunc(node.Ready(), fails) {
 			return
 		}
 	}

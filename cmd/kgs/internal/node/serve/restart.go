@@ -14,8 +14,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/logqueue"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // A node must recover from a full disk by itself once there is space again, without a
@@ -37,7 +37,7 @@ const diskFullRetry = time.Second
 // whatever is blocked in the old process, and a supervisor notices no exit. It returns if no
 // restart is needed, if the restart fails, or if ctx ends.
 func RestartIfNeeded(ctx context.Context, err error) {
-	if !errors.As(err, new(restartError)) || !interrupt.Sleep(ctx, diskFullRetry) {
+	if !errors.As(err, new(restartError)) || !cancelable.Sleep(ctx, diskFullRetry) {
 		return
 	}
 	logged, isJSON := errors.AsType[jsonError](err)
@@ -91,7 +91,7 @@ func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, 
 
 	p.manager.serving() // the service manager must not wait for disk space
 	for errors.Is(err, cluster.ErrDiskFull) {
-		if !interrupt.Sleep(p.running, diskFullRetry) {
+		if !cancelable.Sleep(p.running, diskFullRetry) {
 			return nil, nil, server.Close()
 		}
 		node, err = cluster.Open(p.config)

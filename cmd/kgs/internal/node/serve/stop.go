@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // stopReport is the interval at which a slow shutdown is logged.
@@ -18,7 +18,7 @@ const stopReport = 3 * time.Second
 func reportSlowStop(running context.Context, log hclog.Logger, what string) (done func()) {
 	step, done := context.WithCancel(context.Background())
 	context.AfterFunc(running, func() {
-		for interrupt.Sleep(step, stopReport) {
+		for cancelable.Sleep(step, stopReport) {
 			log.Warn("still stopping; a second signal stops the process at once, and loses nothing that was acknowledged", "waiting_for", what)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/linkfile"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // savedFile is a backup or a file of links. A restore reads it twice if it asks first.
@@ -44,7 +45,7 @@ func fromStart(file *io.SectionReader) io.ReadSeeker {
 }
 
 func checkBackup(ctx context.Context, file *io.SectionReader) (savedFile, error) {
-	info, err := fsm.VerifyBackup(contextReader{ctx, fromStart(file)})
+	info, err := fsm.VerifyBackup(cancelable.Reader(ctx, fromStart(file)))
 	if err != nil {
 		return savedFile{}, err
 	}
@@ -58,19 +59,6 @@ func checkBackup(ctx context.Context, file *io.SectionReader) (savedFile, error)
 			return &backupRows{links: fsm.ReadBackupLinks(file, file.Size())}, nil
 		},
 	}, nil
-}
-
-// contextReader fails once its context has ended, so that Ctrl-C need not wait for a large file.
-type contextReader struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (c contextReader) Read(p []byte) (int, error) {
-	if err := context.Cause(c.ctx); err != nil {
-		return 0, err
-	}
-	return c.r.Read(p)
 }
 
 // backupRows makes a row of each link of a backup.
@@ -156,7 +144,7 @@ func timeOf(millis int64) time.Time {
 // checkLinkFile is checkSaved for any file that is no backup.
 func checkLinkFile(ctx context.Context, file *io.SectionReader, o linkfile.Options) (savedFile, error) {
 	open := func() (*fileRows, error) {
-		counted := &countingReader{r: contextReader{ctx, fromStart(file)}}
+		counted := &countingReader{r: cancelable.Reader(ctx, fromStart(file))}
 		source, err := linkfile.Open(counted, o)
 		return &fileRows{source, counted}, err
 	}

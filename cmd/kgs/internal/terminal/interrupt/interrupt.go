@@ -1,5 +1,5 @@
 // Package interrupt turns the signals that end a command into the end of a context, so that the
-// command can clean up and say how far it got. Sleep is a pause that such an end cuts short.
+// command can clean up and say how far it got.
 //
 // It catches SIGHUP from the start of the process. To a node, that signal means that it should
 // reload its settings, and must not end it while it starts. Go initializes packages in the
@@ -55,16 +55,6 @@ func Catch(hangup bool) context.Context {
 	}()
 
 	return ctx
-}
-
-// Sleep waits for d. It returns false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // delivery is how long Reraise waits for its signal. It never comes if the process was started

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/attempt"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // A command with the default timeout fails after 15 s, and its error names the cause. Others may
@@ -89,7 +89,7 @@ func (f *Flags) watchWaits(ctx context.Context, s *Session, waits *waitObserver)
 	}
 
 	var explained time.Time // the start of the last wait that has got its line
-	for interrupt.Sleep(ctx, waitPoll) {
+	for cancelable.Sleep(ctx, waitPoll) {
 		w := waits.get()
 		if w.since.IsZero() || time.Since(w.since) < quiet || w.since.Equal(explained) {
 			continue
