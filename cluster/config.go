@@ -120,6 +120,14 @@ type Config struct {
 	// creates.
 	AdminToken func(text, file string)
 
+	// TokensOff ends the cluster's requirement for tokens, once all members have it. A node with
+	// neither AdminToken nor TokensOff keeps what the cluster has stored.
+	TokensOff bool
+
+	// OnlyWithTokens makes Open fail with ErrNoTokens, unless the node's state says that the cluster
+	// requires tokens. Open fails before raft starts, so the other members learn nothing of this start.
+	OnlyWithTokens bool
+
 	// FirstAdminToken is the text of a token, as from fsm.NewToken. If this node leads and the
 	// cluster has no valid admin token, the node registers it instead of creating one, unless it
 	// was revoked. It needs AdminToken.
@@ -207,7 +215,7 @@ func (c Config) Validate() error {
 	c.checkKeys(&faults)
 	c.checkTimeouts(&faults)
 	c.checkCatchUpRate(&faults)
-	c.checkFirstAdminToken(&faults)
+	c.checkTokens(&faults)
 	return errors.Join(faults...)
 }
 
@@ -228,7 +236,11 @@ func (c Config) checkIdentity(faults *faultList) {
 	}
 }
 
-func (c Config) checkFirstAdminToken(faults *faultList) {
+func (c Config) checkTokens(faults *faultList) {
+	if c.TokensOff && c.AdminToken != nil {
+		faults.addf("both AdminToken and TokensOff are set: want at most one")
+	}
+
 	if c.FirstAdminToken == "" {
 		return
 	}

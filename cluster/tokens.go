@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
@@ -11,6 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
+
+// ErrNoTokens is the error of Open if Config.OnlyWithTokens keeps the node from starting.
+var ErrNoTokens = errors.New("the cluster does not require tokens")
 
 // Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. It
 // contacts the leader only if the token's id is unknown here. Such calls share one read index,

@@ -1,7 +1,8 @@
 # The settings of this node: the flags of 'kgs serve' without the leading dashes, which
 # 'kgs help serve' lists.
 #
-# These two lines make a cluster of one node, for programs on this machine.
+# These two lines make a cluster of one node. Programs on this machine need no token; those
+# that come through a proxy do. Before you set base-url or another address, add auth: on.
 node-id: n1
 initial-cluster: n1=127.0.0.1:9080
 

@@ -37,7 +37,7 @@ func (*instant) CreateLinks(_ context.Context, rs []cluster.CreateRequest) []clu
 func (*instant) Age() (time.Duration, bool) { return 42 * time.Millisecond, false }
 
 func instantServer(b *testing.B) http.Handler {
-	s, err := New(Config{Service: &instant{fakenode.Node{Name: "n1"}}})
+	s, err := New(Config{Service: &instant{fakenode.Node{Name: "n1"}}, Open: true})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func BenchmarkAuth(b *testing.B) {
 		b.Run(map[bool]string{false: "off", true: "on"}[auth], func(b *testing.B) {
 			tokens := newNodeInRealTime(b)
 			text := tokens.tokenFor(pb.Role_ADMIN)
-			s, err := New(Config{Service: &guardedInstant{tokens: tokens}, Auth: auth})
+			s, err := New(Config{Service: &guardedInstant{tokens: tokens}, Auth: auth, Open: true})
 			if err != nil {
 				b.Fatal(err)
 			}

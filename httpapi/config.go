@@ -23,9 +23,15 @@ type Config struct {
 	// Service is the node that the Server serves: a *cluster.Node.
 	Service Service
 
-	// Auth requires a token for each request, with the role that the route table asks for. If
-	// false, tokens are ignored unless the cluster requires them (cluster.Node.TokensRequired).
+	// Auth requires a token for each request, with the role that the route table asks for. The
+	// cluster can require that too (cluster.Node.TokensRequired). Otherwise a caller on this machine
+	// is an admin, and only a stranger needs a token. A stranger's request has an address other than
+	// loopback, a forwarding header, HTTP/1.0, or a Host with neither a loopback name nor this port.
 	Auth bool
+
+	// Open makes strangers admins too, unless Auth or the cluster requires tokens. Set it if your own
+	// middleware checks the callers.
+	Open bool
 
 	// SignIn lets people sign in to the web page through OpenID Connect. It requires Auth. nil:
 	// they need tokens.

@@ -23,7 +23,7 @@ import (
 // links, and KGS_LIST_DIR a directory that keeps them for the next run.
 func BenchmarkNewestPage(b *testing.B) {
 	node := nodeWithLinks(b)
-	s, err := New(Config{Service: node})
+	s, err := New(Config{Service: node, Open: true})
 	stopOn(b, err)
 	server := httptest.NewServer(s)
 	defer server.Close()

@@ -37,7 +37,7 @@ func TestListLinksReadsOn(t *testing.T) {
 		maxEmptyPages:     `{"links":[],"next_cursor":"MTA"}`,
 	} {
 		node := &fakenode.Node{Name: "n1"}
-		s, err := New(Config{Service: sparseNode{node, empty}, BaseURL: base})
+		s, err := New(Config{Service: sparseNode{node, empty}, BaseURL: base, Open: true})
 		check.NoError(t, err)
 		got := send(t, s, "GET", "/v1/links?q=rare", "").wantStatus(200).wantHeader("X-Kgs-Index", "14")
 		if !strings.HasSuffix(got.Body.String(), want+"\n") {

@@ -33,7 +33,7 @@ type specification struct {
 
 // servedDocument is the document as clients read it.
 var servedDocument = sync.OnceValues(func() ([]byte, error) {
-	s, err := New(Config{Service: &fakenode.Node{}, Version: "test"})
+	s, err := New(Config{Service: &fakenode.Node{}, Version: "test", Open: true})
 	if err != nil {
 		return nil, err
 	}

@@ -100,7 +100,7 @@ func newFakeLibrary(n int) *library {
 }
 
 func serverOf(t *testing.T, service Service) *Server {
-	s, err := New(Config{Service: service})
+	s, err := New(Config{Service: service, Open: true})
 	check.NoError(t, err)
 	return s
 }

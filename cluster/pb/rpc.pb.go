@@ -761,6 +761,8 @@ type StatusResponse struct {
 	Stopping bool `protobuf:"varint,19,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	// The node is set to require tokens.
 	RequiresTokens bool `protobuf:"varint,20,opt,name=requires_tokens,json=requiresTokens,proto3" json:"requires_tokens,omitempty"`
+	// The node is set to end the cluster's requirement for tokens. Releases up to 0.13.0 never say so.
+	TokensOff bool `protobuf:"varint,50,opt,name=tokens_off,json=tokensOff,proto3" json:"tokens_off,omitempty"`
 	// Why the node makes no progress. The cause may lie with the network or the leader.
 	Stall string `protobuf:"bytes,21,opt,name=stall,proto3" json:"stall,omitempty"`
 	// The voters that do not answer its calls.
@@ -956,6 +958,13 @@ func (x *StatusResponse) GetStopping() bool {
 func (x *StatusResponse) GetRequiresTokens() bool {
 	if x != nil {
 		return x.RequiresTokens
+	}
+	return false
+}
+
+func (x *StatusResponse) GetTokensOff() bool {
+	if x != nil {
+		return x.TokensOff
 	}
 	return false
 }
@@ -2190,7 +2199,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
 	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
-	"\rStatusRequest\"\xa9\t\n" +
+	"\rStatusRequest\"\xc8\t\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -2213,7 +2222,9 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\bcommands\x18\x11 \x01(\rR\bcommands\x12\x14\n" +
 	"\x05clock\x18\x12 \x01(\x03R\x05clock\x12\x1a\n" +
 	"\bstopping\x18\x13 \x01(\bR\bstopping\x12'\n" +
-	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\x12\x14\n" +
+	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\x12\x1d\n" +
+	"\n" +
+	"tokens_off\x182 \x01(\bR\ttokensOff\x12\x14\n" +
 	"\x05stall\x18\x15 \x01(\tR\x05stall\x12\x1f\n" +
 	"\vcannot_call\x18\x16 \x03(\tR\n" +
 	"cannotCall\x12\x1e\n" +

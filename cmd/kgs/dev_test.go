@@ -15,8 +15,8 @@ import (
 func TestDevUsesOrNamesTheEnvironment(t *testing.T) {
 	t.Setenv("KGS_AUTH", "")
 	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); got.Code != cli.ExitLocal ||
-		!strings.Contains(got.Stderr, "--auth") {
-		t.Errorf(`an empty KGS_AUTH: got %+v, want Code = %v and "--auth" in Stderr`,
+		!strings.Contains(got.Stderr, "KGS_AUTH is empty") {
+		t.Errorf(`an empty KGS_AUTH: got %+v, want Code = %v and its name in Stderr`,
 			got, cli.ExitLocal)
 	}
 	t.Setenv("KGS_HTTP_ADDR", "127.0.0.1:1")

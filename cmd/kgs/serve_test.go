@@ -21,7 +21,7 @@ import (
 
 func TestServe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "n1")
-	node := kgs.Serve(t, clitest.ServeArgs(t, dir, "--http-advertise", "http://kgs.example:81"))
+	node := kgs.Serve(t, clitest.ServeArgs(t, dir, "--http-advertise", "http://kgs.example:81", "--auth", "off"))
 	pid, err := os.ReadFile(filepath.Join(dir, "kgs.pid"))
 	if err != nil || string(pid) != strconv.Itoa(os.Getpid())+"\n" {
 		t.Errorf("pid file: %q, %v", pid, err)
@@ -62,7 +62,7 @@ func TestServe(t *testing.T) {
 // oneNode runs a cluster with one node until the test ends, and returns its URL.
 func oneNode(t *testing.T) string {
 	t.Helper()
-	node := kgs.Serve(t, clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1")))
+	node := kgs.Serve(t, clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1"), "--auth", "off")) // some tests put a proxy before it
 	node.AwaitNewestCommands()
 	return node.URL
 }
@@ -110,7 +110,13 @@ func TestServeWithTokens(t *testing.T) {
 		t.Errorf(`shown again: got %s, want ""`, &node.Stdout)
 	}
 
-	node = kgs.Serve(t, args)
+	// The state requires tokens, so even a node for strangers can do without the flag.
+	node = kgs.Serve(t, append(args, "--base-url", "https://s.example"))
+	kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token).Want(t, cli.ExitOK)
+	kgs.Run(t, "", "keys", "take", "--addr", node.URL).Want(t, cli.ExitServer)
+	node.Stop()
+
+	node = kgs.Serve(t, append(args, "--auth", "off"))
 	check.AwaitTrue(t, "--auth off takes effect", func() bool {
 		return kgs.Run(t, "", "keys", "take", "--addr", node.URL).Code == cli.ExitOK
 	})
@@ -118,8 +124,8 @@ func TestServeWithTokens(t *testing.T) {
 
 	node = kgs.Serve(t, args)
 	node.Stop()
-	if strings.Count(node.Log.String(), "ignores them: start it with --auth on") != 1 {
-		t.Error("no warning that the node ignores tokens, or more than one")
+	if strings.Count(node.Log.String(), "without one: start it with --auth on") != 1 {
+		t.Error("no warning that the node requires no tokens, or more than one")
 	}
 }
 

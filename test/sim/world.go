@@ -308,6 +308,7 @@ func (w *world) run(p *process, cfg cluster.Config) {
 			Service:     node,
 			BaseURL:     "https://kgs.example",
 			Auth:        auth,
+			Open:        true,
 			WebhookDial: w.receiver.Dial,
 			Logger:      cfg.Logger,
 		}); err != nil {

@@ -26,6 +26,7 @@ type Node struct {
 	Disk, Fault    string
 	Commands       uint32
 	RequiresTokens bool
+	TokensOff      bool
 	Lag            uint64 // entries that it has neither stored nor applied
 	Down           bool   // a call fails at once
 	Hangs          bool   // a call times out
@@ -121,6 +122,7 @@ func (c *Cluster) Status(id string) *clusterpb.StatusResponse {
 		Commands:       cmp.Or(n.Commands, fsm.Version),
 		Fault:          n.Fault,
 		RequiresTokens: n.RequiresTokens,
+		TokensOff:      n.TokensOff,
 		Applied:        applied,
 		LastLog:        applied,
 	}

@@ -31,7 +31,7 @@ info:
     election normally lasts, it then answers 503 `no_leader` at once, and closes the connection.
 
     With `--auth on`, an operation requires a token with the role shown, or a higher one: `read` < `keys` < `write` < `editor` < `admin`.
-    With the default, `--auth off`, tokens are ignored.
+    Without `--auth`, only callers on other machines or behind a proxy need a token. With `--auth off`, nobody does.
 servers:
   - url: /
 tags:
@@ -40,7 +40,7 @@ tags:
   - {name: codes, description: 'Vouchers and invitations: keys that are redeemed exactly once.'}
   - {name: cluster, description: 'Nodes, backups and restores.'}
   - {name: health, description: For load balancers and monitoring.}
-  - {name: tokens, description: 'Access control. Tokens are checked with `--auth on`.'}
+  - {name: tokens, description: 'Access control.'}
   - {name: links, description: Short links.}
   - {name: redirects, description: What visitors see when they follow a link.}
   - {name: visits, description: 'How often links are followed, by hour, day and country.'}
@@ -3372,7 +3372,7 @@ components:
       type: object
       required: [auth, role]
       properties:
-        auth: {type: boolean, description: Whether this node requires tokens.}
+        auth: {type: boolean, description: Whether this node requires a token from this caller.}
         person: *person
         role: {$ref: '#/components/schemas/Role'}
         owner: {type: string, description: 'The name of the token, or its id if it has no name.'}

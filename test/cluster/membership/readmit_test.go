@@ -154,6 +154,7 @@ func TestWithoutTokensARemovedNodeReturns(t *testing.T) {
 		for _, id := range []string{"n1", "n2"} {
 			cfg := c.Config(id)
 			cfg.AdminToken = nil
+			cfg.TokensOff = true
 			c.Stop(id)
 			c.RunWith(cfg)
 			c.WaitLeader()

@@ -17,7 +17,7 @@ import (
 // statusWithout sends a request without a token to a front end that is not set to require one.
 func statusWithout(t *testing.T, n *cluster.Node, method string) int {
 	t.Helper()
-	s, err := httpapi.New(httpapi.Config{Service: n})
+	s, err := httpapi.New(httpapi.Config{Service: n, Open: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,8 +30,8 @@ func statusWithout(t *testing.T, n *cluster.Node, method string) int {
 	return w.Code
 }
 
-// If all nodes are set to require tokens, the cluster requires them on every node, including new ones, until no
-// node is set to require them.
+// If all nodes are set to require tokens, the cluster requires them on every node, including new ones, until all
+// nodes are set to end that.
 func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
@@ -61,14 +61,22 @@ func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 			c.Kill("n4")
 			c.Restart("n4") // gets a request immediately
 		}
-		for _, id := range []string{"n1", "n2", "n3"} {
-			time.Sleep(10 * time.Second)
-			awaitRule(true)
-			cfg := c.Config(id)
-			cfg.AdminToken = nil
-			c.Stop(id)
-			c.RunWith(cfg)
-			c.WaitLeader()
+
+		// First all nodes lose their setting, and then they are set to off.
+		for _, off := range []bool{false, true} {
+			for _, id := range []string{"n1", "n2", "n3", "n4"} {
+				time.Sleep(10 * time.Second)
+				awaitRule(true)
+				cfg := c.Config(id)
+				cfg.AdminToken = nil
+				cfg.TokensOff = off
+				if id == "n4" {
+					cfg.InitialCluster, cfg.Join = nil, []string{harness.Addr("n1")}
+				}
+				c.Stop(id)
+				c.RunWith(cfg)
+				c.WaitLeader()
+			}
 		}
 		awaitRule(false)
 		if status := statusWithout(t, c.Node("n4"), http.MethodPost); status != http.StatusCreated {

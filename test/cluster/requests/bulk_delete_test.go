@@ -33,7 +33,7 @@ func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
 				t.Fatal(o.Err)
 			}
 		}
-		server, err := httpapi.New(httpapi.Config{Service: node})
+		server, err := httpapi.New(httpapi.Config{Service: node, Open: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -107,7 +107,7 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		c.WaitNewestCommands(t)
-		s, err := httpapi.New(httpapi.Config{Service: c.Node("n1")})
+		s, err := httpapi.New(httpapi.Config{Service: c.Node("n1"), Open: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -163,7 +163,7 @@ func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
 			cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		})
 		c.WaitNewestCommands(t)
-		s, err := httpapi.New(httpapi.Config{Service: c.Node("n1")})
+		s, err := httpapi.New(httpapi.Config{Service: c.Node("n1"), Open: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -251,7 +251,7 @@ func TestP9_ACutOffNodeRefusesCallersThatRetry(t *testing.T) {
 				}
 				time.Sleep(15 * time.Second)
 
-				server, err := httpapi.New(httpapi.Config{Service: p.Node(p.id)})
+				server, err := httpapi.New(httpapi.Config{Service: p.Node(p.id), Open: true})
 				check.NoError(t, err)
 				for _, route := range []struct{ method, path, body string }{
 					{"POST", "/v1/keys", ""},

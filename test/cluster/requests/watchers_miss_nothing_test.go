@@ -35,7 +35,7 @@ type front struct {
 
 func (f *front) run(n *cluster.Node) {
 	f.t.Helper()
-	s, err := httpapi.New(httpapi.Config{Service: n, BaseURL: "http://short.example"})
+	s, err := httpapi.New(httpapi.Config{Service: n, BaseURL: "http://short.example", Open: true})
 	if err != nil {
 		f.t.Fatal(err)
 	}

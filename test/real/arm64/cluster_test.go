@@ -36,7 +36,7 @@ type cluster struct {
 
 func start(t *testing.T) *cluster {
 	return &cluster{
-		Cluster: proc.Start(t, 3, "--heartbeat", "8s", "--election", "8s", "--base-url", "https://s.example"),
+		Cluster: proc.Start(t, 3, "--heartbeat", "8s", "--election", "8s", "--base-url", "https://s.example", "--auth", "off"),
 		t:       t,
 		issued:  map[string]bool{},
 	}

@@ -80,7 +80,7 @@ func TestScreenshots(t *testing.T) {
 		t.Skip("make screenshots runs this")
 	}
 	findBrowser(t)
-	node := proc.Start(t, 3, "--base-url", "https://s.example.com").Leader()
+	node := proc.Start(t, 3, "--base-url", "https://s.example.com", "--auth", "off").Leader()
 	kgs := func(line string) string { return command(t, node, "", strings.Fields(line)...) }
 	file := "alias,url,title,tags,total_visits,created_at\n"
 	for i, row := range inventedLinks {

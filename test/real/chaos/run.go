@@ -100,7 +100,7 @@ func startOf(tb testing.TB, name string, s settings, nodes int, binary string) *
 	if r.network, err = newNetwork(tb); err != nil {
 		r.noNetwork = err.Error()
 	} else {
-		layout.Host, layout.Args = r.network.host, append(layout.Args, "--insecure")
+		layout.Host, layout.Args = r.network.host, append(layout.Args, "--insecure", "--auth", "off")
 	}
 	r.cluster = layout.Start(tb)
 	tb.Cleanup(r.load.stop) // stop the clients before the nodes

@@ -52,7 +52,7 @@ func TestP13_WarningAboutAForgottenNode(t *testing.T) {
 
 func TestP13_WarningAboutAnExposedNode(t *testing.T) {
 	t.Parallel()
-	c := proc.Layout{Nodes: 1, TLS: true}.Start(t)
+	c := proc.Layout{Nodes: 1, TLS: true, Args: []string{"--auth", "off"}}.Start(t)
 	n1 := c.Nodes[0]
 	admin := newOnCall(t, c, n1, "")
 

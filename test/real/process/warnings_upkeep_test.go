@@ -42,7 +42,7 @@ func TestP13_WarningsAboutSettings(t *testing.T) {
 
 func TestP13_WarningAboutABaseURLThatIsAnAddedDomain(t *testing.T) {
 	t.Parallel()
-	c := proc.Start(t, 1, "--base-url", "https://old.test")
+	c := proc.Start(t, 1, "--base-url", "https://old.test", "--auth", "off")
 	n1 := c.Nodes[0]
 	admin := newOnCall(t, c, n1, "")
 	admin.pastes(client.Warning{Command: "kgs domains add new.test"})

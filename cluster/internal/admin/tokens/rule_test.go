@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -37,6 +38,31 @@ func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
 				t.Fatalf("with %+v, tokens are required: %t; Run has ended: %t; want %t and %t",
 					n2, required, ended(), n2.RequiresTokens, required)
 			}
+		}
+	})
+}
+
+func TestOnlyAWrittenOffOnAllMembersEndsTheRequirement(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := parttest.FormedCluster(t, fsm.Version, "n1", "n2")
+		c.Log.Must(&pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: true}}})
+		log := hclog.NewNullLogger()
+		rule := Rule{Machine: c.Machine, Peers: c.Peers, Log: log, Audit: log, Proposer: c.Log}
+
+		// No member has a setting.
+		parttest.Go(t, rule.Run)
+		time.Sleep(2 * ruleTick)
+		check.Equal(t, c.Machine.TokensRequired(), true)
+
+		// The leader is off.
+		off := parttest.Node{TokensOff: true}
+		c.Set("n1", off)
+		rule.Off = true
+		parttest.Go(t, rule.Run)
+		for _, n2 := range []parttest.Node{{}, {RequiresTokens: true}, {Down: true}, off} {
+			c.Set("n2", n2)
+			time.Sleep(2 * ruleTick)
+			check.Equal(t, c.Machine.TokensRequired(), !n2.TokensOff)
 		}
 	})
 }

@@ -37,7 +37,7 @@ func startNode(t testing.TB) *cluster.Node {
 func serverOf(t testing.TB, node httpapi.Service) http.Handler {
 	t.Helper()
 
-	server, err := httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example"})
+	server, err := httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Open: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ type config struct {
 	dataDir               string // "": a temporary directory
 	temporary             bool   // dataDir is deleted at the end
 	restartAfter          time.Duration
-	auth                  string // on or off
+	auth                  string // on, off, or "" if unset
 	tls                   bool
 	memoryMiB             int    // of all nodes together
 	binary                string // path of kgs
@@ -71,19 +71,14 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 			}
 
 			c.out, c.stderr = as.Output(cmd), cmd.ErrOrStderr()
-			if _, set := os.LookupEnv("KGS_AUTH"); set && !cmd.Flags().Changed("auth") {
-				auth, err := settings.Getenv("KGS_AUTH")
-				if err != nil {
-					return err
-				}
-				cmd.Flags().Set("auth", auth) // validate checks it
-			}
-
 			if err := c.chooseMemory(cmd.Flags()); err != nil {
 				return err
 			}
 			if ignored := ignoredSettings(serveFlags); len(ignored) > 0 {
 				fmt.Fprintf(c.stderr, "kgs dev ignores %s: it chooses these settings itself\n", strings.Join(ignored, ", "))
+			}
+			if err := (settings.Sources{}).SetFromEnv(cmd.Flags(), "auth"); err != nil {
+				return err
 			}
 			return run(cmd.Context(), c, cmd.Flags().Changed)
 		},

@@ -24,7 +24,7 @@ var kgs = clitest.With(func() *cobra.Command { return NewCommand(&pflag.FlagSet{
 func TestDevLayout(t *testing.T) {
 	nodes := config{nodes: 2, httpPort: 8080, clusterPort: 9080, dataDir: "dir", auth: "on", memoryMiB: 1000}.layout()
 	got := strings.Join(nodes[1].args(), " ")
-	want := "serve --node-id n2 --data-dir dir/n2 --http-addr 127.0.0.1:8081 --cluster-addr 127.0.0.1:9081 --initial-cluster n1=127.0.0.1:9080,n2=127.0.0.1:9081 --auth on --memory-mib 500"
+	want := "serve --node-id n2 --data-dir dir/n2 --http-addr 127.0.0.1:8081 --cluster-addr 127.0.0.1:9081 --initial-cluster n1=127.0.0.1:9080,n2=127.0.0.1:9081 --memory-mib 500 --auth on"
 	if got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
@@ -161,6 +161,8 @@ func TestDevTokens(t *testing.T) {
 	}
 	t.Setenv("KGS_TOKEN", "mine")
 	check.Equal(t, strings.Join(c.tokens(nodes), " "), "mine made")
+	c.auth = "" // an earlier run may have turned tokens on
+	check.DeepEqual(t, c.tokens(nodes), []string{"", "mine", "made"})
 	c.auth = "off"
 	if tokens := c.tokens(nodes); len(tokens) != 1 || tokens[0] != "" {
 		t.Errorf(`--auth off: got %q, want 1 token and tokens[0] = ""`, tokens)
@@ -203,4 +205,10 @@ func TestSummarySuggestsSafeKill(t *testing.T) {
 				tt, err, pid, tt.page, &out)
 		}
 	}
+}
+
+// A written --auth off would end the requirement that an earlier run has stored.
+func TestDevLeavesAuthUnset(t *testing.T) {
+	args := config{nodes: 1, dataDir: "dir"}.layout()[0].args()
+	check.Equal(t, strings.Contains(strings.Join(args, " "), "--auth"), false)
 }

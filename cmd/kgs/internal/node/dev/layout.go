@@ -38,8 +38,11 @@ func (n node) logPath() string { return filepath.Join(n.dir, "log") }
 func (n node) args() []string {
 	args := []string{
 		"serve", "--node-id", n.id, "--data-dir", n.dir,
-		"--http-addr", n.httpAddr, "--cluster-addr", n.clusterAddr, "--initial-cluster", n.initialCluster, "--auth", n.auth,
+		"--http-addr", n.httpAddr, "--cluster-addr", n.clusterAddr, "--initial-cluster", n.initialCluster,
 		"--memory-mib", strconv.Itoa(n.memoryMiB),
+	}
+	if n.auth != "" {
+		args = append(args, "--auth", n.auth)
 	}
 	if n.certDir != "" {
 		args = append(args, "--tls-cert", certs.CertFile(n.certDir, n.id), "--tls-key", certs.KeyFile(n.certDir, n.id),

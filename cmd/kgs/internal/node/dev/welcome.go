@@ -114,11 +114,14 @@ func makeLeader(ctx context.Context, api *client.Client, status client.ClusterSt
 
 // tokens returns the tokens to try: the user's and those created by the nodes.
 func (c config) tokens(nodes []node) []string {
-	if c.auth != "on" {
+	if c.auth == "off" {
 		return []string{""}
 	}
 
 	var tokens []string
+	if c.auth == "" { // the cluster needs a token only if an earlier run has turned tokens on
+		tokens = append(tokens, "")
+	}
 	if token := os.Getenv("KGS_TOKEN"); token != "" {
 		tokens = append(tokens, token)
 	}

@@ -29,7 +29,7 @@ func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	_, badSignIn := f.signInConfig()
 	adminToken, badAdminToken := f.readAdminToken()
 	config.FirstAdminToken = adminToken
-	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), wrongSetting(f.checkDataDir()), f.geo.open(), badSignIn, badAdminToken)
+	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkAuth(config), wrongSetting(f.checkDataDir()), f.geo.open(), badSignIn, badAdminToken)
 }
 
 // checkDataDir refuses a data directory that is a file or belongs to another node.

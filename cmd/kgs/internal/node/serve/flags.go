@@ -118,6 +118,8 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		Heartbeat:        unlessDefault(f.heartbeat),
 		Election:         unlessDefault(f.election),
 		RemoveDeadAfter:  f.removeDeadAfter,
+		TokensOff:        f.auth == "off",
+		OnlyWithTokens:   f.lacksAuth(),
 	}
 
 	var rateErr error

@@ -65,7 +65,7 @@ func TestMaxConnections(t *testing.T) {
 
 // TestServeLimits: the HTTP server uses the values of the flags.
 func TestServeLimits(t *testing.T) {
-	args := clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1"), "--rate-limit", "0.001", "--miss-limit", "0.001", "--trusted-proxies", "127.0.0.1")
+	args := clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1"), "--rate-limit", "0.001", "--miss-limit", "0.001", "--trusted-proxies", "127.0.0.1", "--auth", "off")
 	node := kgs.Serve(t, args)
 	for _, row := range []struct {
 		path, forwarded string

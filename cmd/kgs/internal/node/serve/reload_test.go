@@ -39,7 +39,7 @@ func TestReload(t *testing.T) {
 		{"a flag counts more", "log-level: debug\nelection: 1s\nbuffer-min: 9", []string{"none has changed"}, hclog.Debug},
 		{"faulty", "log-level: error\nelection: soon", []string{"[ERROR]", "settings unchanged", "election soon: want a duration"}, hclog.Debug},
 		{"refused", "log-level: error\nelection: 1ms", []string{"[ERROR]", "settings unchanged", "choose 20ms"}, hclog.Debug},
-		{"needs a restart", "log-level: info\nbase-url: https://s.example", []string{"applied: settings=log-level", "[WARN]", "need a restart: settings=\"election,base-url\""}, hclog.Info},
+		{"needs a restart", "log-level: info\nbase-url: http://localhost", []string{"applied: settings=log-level", "[WARN]", "need a restart: settings=\"election,base-url\""}, hclog.Info},
 	}
 	for _, step := range steps {
 		before := len(log.String())
@@ -75,7 +75,7 @@ func TestHangup(t *testing.T) {
 
 // A start adds the scheme to http-advertise, which must not count as a change.
 func TestReloadOfAdvertisedHost(t *testing.T) {
-	r, file, log := startedWith(t, "http-advertise: n1.example:8080")
+	r, file, log := startedWith(t, "http-advertise: n1.example:8080", "--auth", "on")
 	r.reload()
 	clitest.CheckOneLine(t, log.String(), "none has changed")
 	clitest.CheckContains(t, kgs.Run(t, "", "config", "print", "--config", file).Want(t, cli.ExitLocal).Stdout, " http://n1.example:8080 ")

@@ -10,7 +10,7 @@ import (
 func (p *process) report() cluster.ProcessReport {
 	var r cluster.ProcessReport
 	r.BackupInterval, r.LastBackup, r.BackupFailure = p.flags.backups.Report()
-	r.Exposed = p.flags.facesStrangers()
+	r.Exposed = p.flags.isHTTPExposed()
 	r.SettingFaults = p.currentFaults()
 	r.LastLogDrop = p.stderr.LastDrop()
 
@@ -44,7 +44,7 @@ func (p *process) registerSettingMetrics() {
 		}))
 	}
 
-	gauge("kgs_http_exposed", "1 if other machines can reach --http-addr, and --insecure is not set.", p.flags.facesStrangers)
+	gauge("kgs_http_exposed", "1 if other machines can reach --http-addr, and --insecure is not set.", p.flags.isHTTPExposed)
 	gauge("kgs_setting_wrong", "1 while a setting of this node, or a file that it names, is wrong or not in effect.", func() bool {
 		return p.currentFaults() != ""
 	})

@@ -56,6 +56,9 @@ until all nodes have --auth off. If there is no admin token, the leader creates 
 in its DIR/admin.token, and shows it if stdout is a terminal. With --admin-token-file, the
 leader registers that token instead.
 
+Without --auth, clients on other machines or behind a proxy need a token. If the settings show
+that such clients reach the node, it does not start, unless the cluster requires tokens.
+
 SIGTERM or Ctrl-C stops the node: it reports that it is not ready, transfers leadership,
 accepts no more connections, and answers the requests in flight. A second signal stops the
 process immediately. The pid is in DIR/kgs.pid.`,
@@ -253,6 +256,9 @@ func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 	defer context.AfterFunc(ctx, p.manager.stopping)()
 
 	node, listener, err := p.openNode(listener)
+	if errors.Is(err, cluster.ErrNoTokens) {
+		return wrongSetting(p.flags.missingAuth())
+	}
 	if err != nil || node == nil {
 		return err
 	}
@@ -355,6 +361,7 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener, drained f
 	api := httpapi.Config{
 		Service:     node,
 		Auth:        f.auth == "on",
+		Open:        f.auth == "off",
 		BaseURL:     f.baseURL,
 		CORSOrigins: f.corsOrigins,
 		OwnHosts:    ownHosts(config.HTTPAdvertise),

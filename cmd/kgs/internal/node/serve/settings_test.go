@@ -127,6 +127,7 @@ func TestQuotedVariables(t *testing.T) {
 		}
 	}
 	t.Setenv("KGS_BASE_URL", "https://s.example\r")
+	t.Setenv("KGS_AUTH", "on")
 	if got, want := kgs.Run(t, "", append([]string{"config", "print", "--format", "json"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...).Want(t, cli.ExitOK), `"https://s.example"`; !strings.Contains(got.Stdout, want) {
 		t.Errorf("with a carriage return: got %+v, want %q in Stdout", got, want)
 	}

@@ -53,23 +53,6 @@ func (f *nodeFlags) readAdminToken() (string, error) {
 	return "", fmt.Errorf("--admin-token-file: %w; 'kgs token generate >FILE' creates such a file", err)
 }
 
-// isOpen reports whether anybody who can reach the HTTP address from another machine is an admin.
-func (f *nodeFlags) isOpen() bool { return f.auth != "on" && f.facesStrangers() }
-
-// facesStrangers reports whether the HTTP address is in a network that --insecure does not vouch for.
-func (f *nodeFlags) facesStrangers() bool { return !f.insecure && isExposed(f.httpAddr) }
-
-// checkOpen refuses to form a new cluster that is open to everybody by mistake. Nodes of
-// existing clusters may be open, because the first release allowed it.
-func (f *nodeFlags) checkOpen() error {
-	if !f.isOpen() || f.initialCluster == "" || nodedir.HasNode(f.dataDir) {
-		return nil
-	}
-
-	// This is not a permanentError: the node may be an existing member whose volume is not mounted yet.
-	return fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: set --auth on, or add --insecure if you trust the whole network", f.httpAddr)
-}
-
 // explainTokens logs what may surprise an operator about tokens when the node starts.
 func (f *nodeFlags) explainTokens(required bool, tokens []fsm.IdentifiedToken, log hclog.Logger) {
 	if f.adminTokenFault != nil {
@@ -83,11 +66,11 @@ func (f *nodeFlags) explainTokens(required bool, tokens []fsm.IdentifiedToken, l
 		log.Warn("tokens that were created while none was needed stay valid: revoke those that you do not know, see 'kgs token list'", "tokens", listTokens(tokens))
 	case f.auth == "on":
 	case required:
-		log.Warn("the cluster requires tokens, so this node does too, although it is set to --auth off")
-	case f.isOpen():
+		log.Warn("the cluster requires tokens, so this node does too, until all nodes are set to --auth off")
+	case f.auth == "off" && f.isHTTPExposed():
 		log.Warn("anybody who can reach this node is an admin of the cluster: start all nodes with --auth on", "address", f.httpAddr)
 	case len(tokens) > 0:
-		log.Warn("the cluster has tokens, but this node ignores them: start it with --auth on to require tokens", "tokens", len(tokens))
+		log.Warn("the cluster has tokens, but this node admits callers without one: start it with --auth on to require tokens", "tokens", len(tokens))
 	}
 }
 

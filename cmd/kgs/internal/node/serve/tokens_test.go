@@ -1,9 +1,6 @@
 package serve
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,34 +9,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
-
-func TestANewReachableClusterNeedsTokens(t *testing.T) {
-	existing := t.TempDir()
-	if err := os.WriteFile(filepath.Join(existing, "node.json"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	open := nodeFlags{
-		httpAddr:       "192.0.2.1:8080",
-		initialCluster: "n1=192.0.2.1:9080",
-		dataDir:        t.TempDir(),
-		auth:           "off",
-	}
-	if err := open.checkOpen(); err == nil || errors.As(err, new(permanentError)) {
-		t.Errorf("an open cluster gets %v, want an error after which the unit restarts the node", err)
-	}
-	for name, change := range map[string]func(*nodeFlags){
-		"--auth on":           func(f *nodeFlags) { f.auth = "on" },
-		"--insecure":          func(f *nodeFlags) { f.insecure = true },
-		"loopback":            func(f *nodeFlags) { f.httpAddr = "127.0.0.1:8080" },
-		"an existing cluster": func(f *nodeFlags) { f.dataDir = existing },
-	} {
-		f := open
-		change(&f)
-		if err := f.checkOpen(); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
 
 func TestWarningsAboutTokens(t *testing.T) {
 	node := harness.Start(t, 1, nil).Node("n1")

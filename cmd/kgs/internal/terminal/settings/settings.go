@@ -157,12 +157,13 @@ func WithoutTokens(text string) string { return token.ReplaceAllString(text, "${
 
 // AuthFlag adds the flag --auth, for serve and dev.
 func AuthFlag(flags *pflag.FlagSet, into *string) {
-	flags.StringVar(into, "auth", "off", "on or off: whether clients need tokens, see 'kgs help token'; the same on every node")
+	flags.StringVar(into, "auth", "", "on or off: whether clients need tokens, see 'kgs help token'; the same on every node "+
+		"(default: as the cluster has stored, but clients on other machines or behind a proxy always need one)")
 }
 
-// CheckAuth checks the value of --auth.
+// CheckAuth checks the value of --auth, which is "" if it is unset.
 func CheckAuth(auth string) error {
-	if auth != "on" && auth != "off" {
+	if auth != "" && auth != "on" && auth != "off" {
 		return fmt.Errorf("--auth %q: want on or off", auth)
 	}
 	return nil

@@ -161,6 +161,8 @@ func readSwitch(text string) (string, error) {
 		return "on", nil
 	case "off", "no", "false":
 		return "off", nil
+	case "": // an unset shell variable must not pass for an unset flag
+		return "", errors.New("want on or off")
 	}
 	return text, nil
 }
