@@ -120,7 +120,7 @@ func TestTheProgramsOfTheLastReleaseWork(t *testing.T) {
 // serve starts a node, and returns the address of its API.
 func serve(t *testing.T) *url.URL {
 	c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.Reserved = httpapi.Reserved })
-	server := check.Must(httpapi.New(httpapi.Config{Service: c.Node("n1"), BaseURL: "https://s.example"}))
+	server := check.Must(httpapi.New(httpapi.Config{Service: c.Node("n1"), BaseURL: "https://s.example", Open: true}))
 	listener := check.Must(net.Listen("tcp", "127.0.0.1:0"))
 
 	var serving sync.WaitGroup
