@@ -20,7 +20,7 @@ func (w *world) rareCommand() *pb.Command {
 }
 
 // supports reports whether a leader could propose the command now.
-func (w *world) supports(c *pb.Command) bool { return Needs(c) <= max(w.model.State.Version, 1) }
+func (w *world) supports(c *pb.Command) bool { return introducedIn(c) <= max(w.model.State.Version, 1) }
 
 // withRareFields gives some commands of a thorough world the fields that the other generators leave out. Among them are
 // fields of rows that only the machine may set, and that it must not take from a command.

@@ -35,10 +35,7 @@ type Hello struct {
 	// this disk id, even as removed; 0: it does not. A node that knows less of the log takes its word.
 	MemberAt   uint64 `protobuf:"varint,4,opt,name=member_at,json=memberAt,proto3" json:"member_at,omitempty"`
 	MemberTerm uint64 `protobuf:"varint,7,opt,name=member_term,json=memberTerm,proto3" json:"member_term,omitempty"`
-	// Only releases before command set 7 send these, and judge a node only if it does.
-	Began       uint64 `protobuf:"varint,5,opt,name=began,proto3" json:"began,omitempty"`
-	BeganBefore uint64 `protobuf:"varint,6,opt,name=began_before,json=beganBefore,proto3" json:"began_before,omitempty"`
-	// See identity.Hello for the following fields. Older releases do not know them.
+	// See identity.Hello for the following fields.
 	Process      uint64            `protobuf:"fixed64,8,opt,name=process,proto3" json:"process,omitempty"`
 	Incarnations []uint64          `protobuf:"fixed64,9,rep,packed,name=incarnations,proto3" json:"incarnations,omitempty"`
 	Lineage      *Lineage          `protobuf:"bytes,10,opt,name=lineage,proto3" json:"lineage,omitempty"`
@@ -49,19 +46,20 @@ type Hello struct {
 	Address      string            `protobuf:"bytes,15,opt,name=address,proto3" json:"address,omitempty"`
 	Moved        map[string]string `protobuf:"bytes,16,rep,name=moved,proto3" json:"moved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The id of the node that the dialer means; empty: any.
-	Wanted string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
-	// Releases before command set 12 send none of these.
+	Wanted      string            `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	Ancestors   []*Lineage        `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
 	ChangeIndex *uint64           `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
 	ChangeTerm  uint64            `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
 	Lost        map[string]string `protobuf:"bytes,21,rep,name=lost,proto3" json:"lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Releases before command set 13 send neither of these.
+	// Only releases up to 0.4.0 leave applied_change_index unset.
 	AppliedChangeIndex *uint64 `protobuf:"varint,22,opt,name=applied_change_index,json=appliedChangeIndex,proto3,oneof" json:"applied_change_index,omitempty"`
 	AppliedChangeTerm  uint64  `protobuf:"varint,23,opt,name=applied_change_term,json=appliedChangeTerm,proto3" json:"applied_change_term,omitempty"`
-	// The node has lost a split brain, and connects only to send its floors. Since command set 14.
+	// The node has lost a split brain, and connects only to send its floors.
 	Yielded bool `protobuf:"varint,24,opt,name=yielded,proto3" json:"yielded,omitempty"`
-	// The node has no vote in its latest member list. Releases up to 0.12.0 never set it.
-	NonVoter      bool `protobuf:"varint,25,opt,name=non_voter,json=nonVoter,proto3" json:"non_voter,omitempty"`
+	// The node has no vote in its latest member list.
+	NonVoter bool `protobuf:"varint,25,opt,name=non_voter,json=nonVoter,proto3" json:"non_voter,omitempty"`
+	// The newest command set that the node supports. Releases up to 0.13.0 tell it only in their status.
+	Commands      uint32 `protobuf:"varint,26,opt,name=commands,proto3" json:"commands,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -127,20 +125,6 @@ func (x *Hello) GetMemberAt() uint64 {
 func (x *Hello) GetMemberTerm() uint64 {
 	if x != nil {
 		return x.MemberTerm
-	}
-	return 0
-}
-
-func (x *Hello) GetBegan() uint64 {
-	if x != nil {
-		return x.Began
-	}
-	return 0
-}
-
-func (x *Hello) GetBeganBefore() uint64 {
-	if x != nil {
-		return x.BeganBefore
 	}
 	return 0
 }
@@ -271,6 +255,13 @@ func (x *Hello) GetNonVoter() bool {
 	return false
 }
 
+func (x *Hello) GetCommands() uint32 {
+	if x != nil {
+		return x.Commands
+	}
+	return 0
+}
+
 // Lineage is an identity.Lineage.
 type Lineage struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -278,8 +269,6 @@ type Lineage struct {
 	Id        uint64                 `protobuf:"fixed64,2,opt,name=id,proto3" json:"id,omitempty"`
 	FromIndex uint64                 `protobuf:"varint,3,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
 	FromTerm  uint64                 `protobuf:"varint,4,opt,name=from_term,json=fromTerm,proto3" json:"from_term,omitempty"`
-	// identity.Hello.SparesOlderReleases.
-	Untried bool `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
 	// identity.Lineage.Drill.
 	Branch        uint64 `protobuf:"fixed64,6,opt,name=branch,proto3" json:"branch,omitempty"`
 	Chosen        uint64 `protobuf:"varint,7,opt,name=chosen,proto3" json:"chosen,omitempty"`
@@ -343,13 +332,6 @@ func (x *Lineage) GetFromTerm() uint64 {
 		return x.FromTerm
 	}
 	return 0
-}
-
-func (x *Lineage) GetUntried() bool {
-	if x != nil {
-		return x.Untried
-	}
-	return false
 }
 
 func (x *Lineage) GetBranch() uint64 {
@@ -499,7 +481,7 @@ func (x *Verdict) GetGround() *Ground {
 	return nil
 }
 
-// Ground is a refusal for programs; see identity.Refusal. Older releases send none.
+// Ground is a refusal for programs; see identity.Refusal.
 type Ground struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -572,7 +554,7 @@ var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\x89\b\n" +
+	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xf8\a\n" +
 	"\x05Hello\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -580,9 +562,7 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\adisk_id\x18\x03 \x01(\tR\x06diskId\x12\x1b\n" +
 	"\tmember_at\x18\x04 \x01(\x04R\bmemberAt\x12\x1f\n" +
 	"\vmember_term\x18\a \x01(\x04R\n" +
-	"memberTerm\x12\x14\n" +
-	"\x05began\x18\x05 \x01(\x04R\x05began\x12!\n" +
-	"\fbegan_before\x18\x06 \x01(\x04R\vbeganBefore\x12\x18\n" +
+	"memberTerm\x12\x18\n" +
 	"\aprocess\x18\b \x01(\x06R\aprocess\x12\"\n" +
 	"\fincarnations\x18\t \x03(\x06R\fincarnations\x121\n" +
 	"\alineage\x18\n" +
@@ -603,7 +583,8 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\x14applied_change_index\x18\x16 \x01(\x04H\x01R\x12appliedChangeIndex\x88\x01\x01\x12.\n" +
 	"\x13applied_change_term\x18\x17 \x01(\x04R\x11appliedChangeTerm\x12\x18\n" +
 	"\ayielded\x18\x18 \x01(\bR\ayielded\x12\x1b\n" +
-	"\tnon_voter\x18\x19 \x01(\bR\bnonVoter\x1a8\n" +
+	"\tnon_voter\x18\x19 \x01(\bR\bnonVoter\x12\x1a\n" +
+	"\bcommands\x18\x1a \x01(\rR\bcommands\x1a8\n" +
 	"\n" +
 	"MovedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -612,16 +593,15 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
 	"\r_change_indexB\x17\n" +
-	"\x15_applied_change_index\"\xb5\x01\n" +
+	"\x15_applied_change_indexJ\x04\b\x05\x10\x06J\x04\b\x06\x10\a\"\xa1\x01\n" +
 	"\aLineage\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x06R\x02id\x12\x1d\n" +
 	"\n" +
 	"from_index\x18\x03 \x01(\x04R\tfromIndex\x12\x1b\n" +
-	"\tfrom_term\x18\x04 \x01(\x04R\bfromTerm\x12\x18\n" +
-	"\auntried\x18\x05 \x01(\bR\auntried\x12\x16\n" +
+	"\tfrom_term\x18\x04 \x01(\x04R\bfromTerm\x12\x16\n" +
 	"\x06branch\x18\x06 \x01(\x06R\x06branch\x12\x16\n" +
-	"\x06chosen\x18\a \x01(\x04R\x06chosen\"\x98\x01\n" +
+	"\x06chosen\x18\a \x01(\x04R\x06chosenJ\x04\b\x05\x10\x06\"\x98\x01\n" +
 	"\aWelcome\x12+\n" +
 	"\x05hello\x18\x01 \x01(\v2\x15.kgs.cluster.v1.HelloR\x05hello\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x16\n" +

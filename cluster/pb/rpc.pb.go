@@ -755,6 +755,8 @@ type StatusResponse struct {
 	DiskFull string `protobuf:"bytes,16,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	// Newest command set that the node knows; 0 is 1.
 	Commands uint32 `protobuf:"varint,17,opt,name=commands,proto3" json:"commands,omitempty"`
+	// The command set that the node's state uses; 0: it does not say.
+	CommandsInUse uint32 `protobuf:"varint,59,opt,name=commands_in_use,json=commandsInUse,proto3" json:"commands_in_use,omitempty"`
 	// What the node's own clock shows, Unix milliseconds; 0: it does not say.
 	Clock int64 `protobuf:"varint,18,opt,name=clock,proto3" json:"clock,omitempty"`
 	// The node is being stopped.
@@ -776,16 +778,14 @@ type StatusResponse struct {
 	SlowDisk bool `protobuf:"varint,26,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	// Set if stall describes a snapshot for this node; see cluster.NodeStatus.
 	CatchUp string `protobuf:"bytes,27,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`
-	// As in cluster.NodeStatus. Releases before command set 15 send neither.
+	// As in cluster.NodeStatus.
 	OtherClusters string `protobuf:"bytes,30,opt,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
 	ExpectsVoters bool   `protobuf:"varint,31,opt,name=expects_voters,json=expectsVoters,proto3" json:"expects_voters,omitempty"`
-	// Unset while the node installs a snapshot. Releases up to 0.11.0 send none.
+	// Unset while the node installs a snapshot.
 	Members *MemberList `protobuf:"bytes,32,opt,name=members,proto3" json:"members,omitempty"`
-	// Why its new connections fail, by the id of each member that answers over an old one. Releases up
-	// to 0.11.0 send none.
+	// Why its new connections fail, by the id of each member that answers over an old one.
 	ClosedPorts map[string]string `protobuf:"bytes,33,rep,name=closed_ports,json=closedPorts,proto3" json:"closed_ports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Releases before command set 14 send none.
-	Report *Report `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
+	Report      *Report           `protobuf:"bytes,40,opt,name=report,proto3" json:"report,omitempty"`
 	// Unset if the node knows of no running restore job.
 	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -941,6 +941,13 @@ func (x *StatusResponse) GetCommands() uint32 {
 	return 0
 }
 
+func (x *StatusResponse) GetCommandsInUse() uint32 {
+	if x != nil {
+		return x.CommandsInUse
+	}
+	return 0
+}
+
 func (x *StatusResponse) GetClock() int64 {
 	if x != nil {
 		return x.Clock
@@ -1076,7 +1083,7 @@ type Report struct {
 	LastLogDrop            *int64                 `protobuf:"varint,22,opt,name=last_log_drop,json=lastLogDrop,proto3,oneof" json:"last_log_drop,omitempty"`
 	Damage                 string                 `protobuf:"bytes,23,opt,name=damage,proto3" json:"damage,omitempty"`
 	RewriteFailed          bool                   `protobuf:"varint,24,opt,name=rewrite_failed,json=rewriteFailed,proto3" json:"rewrite_failed,omitempty"`
-	// When the certificates should be renewed. Releases up to 0.12.0 send neither.
+	// When the certificates should be renewed.
 	ClusterCertificateDue *int64 `protobuf:"varint,25,opt,name=cluster_certificate_due,json=clusterCertificateDue,proto3,oneof" json:"cluster_certificate_due,omitempty"`
 	HttpCertificateDue    *int64 `protobuf:"varint,26,opt,name=http_certificate_due,json=httpCertificateDue,proto3,oneof" json:"http_certificate_due,omitempty"`
 	unknownFields         protoimpl.UnknownFields
@@ -1390,11 +1397,10 @@ type JoinRequest struct {
 	// The node itself asks, and answers at its cluster address.
 	Listens bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
 	// As in BurnRequest, for the replaced directory.
-	Floors      []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
-	LoserFloors []*LoserFloor     `protobuf:"bytes,10,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
-	Keys        []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
-	Codes       []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
-	Leases      []*LeaseRow       `protobuf:"bytes,13,rep,name=leases,proto3" json:"leases,omitempty"`
+	Floors []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
+	Keys   []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
+	Codes  []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
+	Leases []*LeaseRow       `protobuf:"bytes,13,rep,name=leases,proto3" json:"leases,omitempty"`
 	// Log entries of the replaced directory, which the leader should look up.
 	EntryIndexes  []uint64 `protobuf:"varint,20,rep,packed,name=entry_indexes,json=entryIndexes,proto3" json:"entry_indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1494,13 +1500,6 @@ func (x *JoinRequest) GetFloors() []*pb.Floor {
 	return nil
 }
 
-func (x *JoinRequest) GetLoserFloors() []*LoserFloor {
-	if x != nil {
-		return x.LoserFloors
-	}
-	return nil
-}
-
 func (x *JoinRequest) GetKeys() []*pb.ForeignKeys {
 	if x != nil {
 		return x.Keys
@@ -1532,9 +1531,9 @@ func (x *JoinRequest) GetEntryIndexes() []uint64 {
 type JoinResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The answer to the keys. Releases before command set 15 send none.
+	// The answer to the keys.
 	Burn *BurnResponse `protobuf:"bytes,2,opt,name=burn,proto3" json:"burn,omitempty"`
-	// Both answer entry_indexes. Releases up to 0.12.0 send neither. running_voters has the disk ids of the voters that
+	// Both answer entry_indexes. running_voters has the disk ids of the voters that
 	// answer. entry_hashes lacks a truncated entry, and has an empty hash for one beyond the end of the log.
 	RunningVoters []string          `protobuf:"bytes,3,rep,name=running_voters,json=runningVoters,proto3" json:"running_voters,omitempty"`
 	EntryHashes   map[uint64][]byte `protobuf:"bytes,4,rep,name=entry_hashes,json=entryHashes,proto3" json:"entry_hashes,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -1603,12 +1602,11 @@ func (x *JoinResponse) GetEntryHashes() map[uint64][]byte {
 // BurnRequest is sent by a node that has lost a split brain to the side that has won.
 type BurnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the keys of each key space end. A cluster before command set 16 uses these, and so does one that gets no keys.
-	Floors      []*pb.Floor   `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
-	LoserFloors []*LoserFloor `protobuf:"bytes,2,rep,name=loser_floors,json=loserFloors,proto3" json:"loser_floors,omitempty"`
-	// The positions that the loser may have issued. Releases before command set 16 send none.
+	// Where the keys of each key space end. The winner names these if it burns nothing, because the sender is a copy.
+	Floors []*pb.Floor `protobuf:"bytes,1,rep,name=floors,proto3" json:"floors,omitempty"`
+	// The positions that the loser may have issued.
 	Keys []*pb.ForeignKeys `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
-	// The codes that the loser may have redeemed or revoked. Releases up to 0.12.0 neither send nor read them.
+	// The codes that the loser may have redeemed or revoked.
 	Codes []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
 	// Leases that the cluster should look up. They come in a request of their own, before the keys.
 	Leases        []*LeaseRow `protobuf:"bytes,5,rep,name=leases,proto3" json:"leases,omitempty"`
@@ -1649,13 +1647,6 @@ func (*BurnRequest) Descriptor() ([]byte, []int) {
 func (x *BurnRequest) GetFloors() []*pb.Floor {
 	if x != nil {
 		return x.Floors
-	}
-	return nil
-}
-
-func (x *BurnRequest) GetLoserFloors() []*LoserFloor {
-	if x != nil {
-		return x.LoserFloors
 	}
 	return nil
 }
@@ -1742,82 +1733,21 @@ func (x *LeaseRow) GetUsed() *pb.Used {
 	return nil
 }
 
-// LoserFloor is a floor with the form of its key space. Only releases of command set 15 send and read it.
-type LoserFloor struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace      *pb.Keyspace           `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Position      uint64                 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
-	UnlessKnown   *pb.Used               `protobuf:"bytes,3,opt,name=unless_known,json=unlessKnown,proto3" json:"unless_known,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LoserFloor) Reset() {
-	*x = LoserFloor{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LoserFloor) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LoserFloor) ProtoMessage() {}
-
-func (x *LoserFloor) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LoserFloor.ProtoReflect.Descriptor instead.
-func (*LoserFloor) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *LoserFloor) GetKeyspace() *pb.Keyspace {
-	if x != nil {
-		return x.Keyspace
-	}
-	return nil
-}
-
-func (x *LoserFloor) GetPosition() uint64 {
-	if x != nil {
-		return x.Position
-	}
-	return 0
-}
-
-func (x *LoserFloor) GetUnlessKnown() *pb.Used {
-	if x != nil {
-		return x.UnlessKnown
-	}
-	return nil
-}
-
 type BurnResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For each floor that the cluster has not applied: its key space, the reason, and what an admin can do.
 	Refused []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
 	// The number of keys that the cluster has burned, by key space.
 	Burned map[string]uint64 `protobuf:"bytes,2,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Set if burned is complete. Releases before command set 15 set neither.
+	// Always set. Without it, 0.13.0 ignores burned.
 	Counted bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
 	// The number of keys that wait for their tier (key length), by the loser's name for the key space.
 	Waiting map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The key spaces that have stopped redeeming, because they lack changes of the loser.
 	Suspended []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`
-	// The cluster has read BurnRequest.codes.
+	// Always set. Without it, 0.13.0 warns that the cluster has not read BurnRequest.codes.
 	ReadsCodes bool `protobuf:"varint,6,opt,name=reads_codes,json=readsCodes,proto3" json:"reads_codes,omitempty"`
-	// Those of BurnRequest.leases that the cluster has too. Releases up to 0.12.0 send none.
+	// Those of BurnRequest.leases that the cluster has too.
 	SharedLeases  []*LeaseRow `protobuf:"bytes,7,rep,name=shared_leases,json=sharedLeases,proto3" json:"shared_leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1825,7 +1755,7 @@ type BurnResponse struct {
 
 func (x *BurnResponse) Reset() {
 	*x = BurnResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1837,7 +1767,7 @@ func (x *BurnResponse) String() string {
 func (*BurnResponse) ProtoMessage() {}
 
 func (x *BurnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1850,7 +1780,7 @@ func (x *BurnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnResponse.ProtoReflect.Descriptor instead.
 func (*BurnResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BurnResponse) GetRefused() []string {
@@ -1913,7 +1843,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1925,7 +1855,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1938,7 +1868,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1963,7 +1893,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1975,7 +1905,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1988,7 +1918,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 type TransferRequest struct {
@@ -2001,7 +1931,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +1943,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +1956,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -2044,7 +1974,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +1986,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +1999,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 // MemberList describes the member list that a node's raft uses.
@@ -2090,7 +2020,7 @@ type MemberList struct {
 
 func (x *MemberList) Reset() {
 	*x = MemberList{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[27]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +2032,7 @@ func (x *MemberList) String() string {
 func (*MemberList) ProtoMessage() {}
 
 func (x *MemberList) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[27]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +2045,7 @@ func (x *MemberList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberList.ProtoReflect.Descriptor instead.
 func (*MemberList) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{27}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MemberList) GetIndex() uint64 {
@@ -2199,7 +2129,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
 	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
-	"\rStatusRequest\"\xc8\t\n" +
+	"\rStatusRequest\"\xf0\t\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -2219,7 +2149,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\abuffers\x18\x0e \x03(\v2\x1c.kgs.cluster.v1.BufferStatusR\abuffers\x12\x14\n" +
 	"\x05fault\x18\x0f \x01(\tR\x05fault\x12\x1b\n" +
 	"\tdisk_full\x18\x10 \x01(\tR\bdiskFull\x12\x1a\n" +
-	"\bcommands\x18\x11 \x01(\rR\bcommands\x12\x14\n" +
+	"\bcommands\x18\x11 \x01(\rR\bcommands\x12&\n" +
+	"\x0fcommands_in_use\x18; \x01(\rR\rcommandsInUse\x12\x14\n" +
 	"\x05clock\x18\x12 \x01(\x03R\x05clock\x12\x1a\n" +
 	"\bstopping\x18\x13 \x01(\bR\bstopping\x12'\n" +
 	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\x12\x1d\n" +
@@ -2280,7 +2211,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\xea\x03\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xb1\x03\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -2290,13 +2221,12 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\breplaces\x18\x06 \x01(\tR\breplaces\x12\x1a\n" +
 	"\bcommands\x18\a \x01(\rR\bcommands\x12\x18\n" +
 	"\alistens\x18\b \x01(\bR\alistens\x12)\n" +
-	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
-	"\floser_floors\x18\n" +
-	" \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
+	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12+\n" +
 	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
 	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x120\n" +
 	"\x06leases\x18\r \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\x12#\n" +
-	"\rentry_indexes\x18\x14 \x03(\x04R\fentryIndexes\"\x98\x02\n" +
+	"\rentry_indexes\x18\x14 \x03(\x04R\fentryIndexesJ\x04\b\n" +
+	"\x10\v\"\x98\x02\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
@@ -2305,22 +2235,16 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\fentry_hashes\x18\x04 \x03(\v2-.kgs.cluster.v1.JoinResponse.EntryHashesEntryR\ventryHashes\x1a>\n" +
 	"\x10EntryHashesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x84\x02\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xcb\x01\n" +
 	"\vBurnRequest\x12)\n" +
-	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12=\n" +
-	"\floser_floors\x18\x02 \x03(\v2\x1a.kgs.cluster.v1.LoserFloorR\vloserFloors\x12+\n" +
+	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12+\n" +
 	"\x04keys\x18\x03 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
 	"\x05codes\x18\x04 \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x120\n" +
-	"\x06leases\x18\x05 \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\"`\n" +
+	"\x06leases\x18\x05 \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leasesJ\x04\b\x02\x10\x03\"`\n" +
 	"\bLeaseRow\x12\x12\n" +
 	"\x04tier\x18\x01 \x01(\rR\x04tier\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12$\n" +
-	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\x8f\x01\n" +
-	"\n" +
-	"LoserFloor\x120\n" +
-	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\x04R\bposition\x123\n" +
-	"\funless_known\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\vunlessKnown\"\xbe\x03\n" +
+	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\xbe\x03\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
 	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
@@ -2364,7 +2288,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2387,63 +2311,57 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*JoinResponse)(nil),      // 18: kgs.cluster.v1.JoinResponse
 	(*BurnRequest)(nil),       // 19: kgs.cluster.v1.BurnRequest
 	(*LeaseRow)(nil),          // 20: kgs.cluster.v1.LeaseRow
-	(*LoserFloor)(nil),        // 21: kgs.cluster.v1.LoserFloor
-	(*BurnResponse)(nil),      // 22: kgs.cluster.v1.BurnResponse
-	(*RemoveRequest)(nil),     // 23: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 24: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 25: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 26: kgs.cluster.v1.TransferResponse
-	(*MemberList)(nil),        // 27: kgs.cluster.v1.MemberList
-	nil,                       // 28: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
-	nil,                       // 29: kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	nil,                       // 30: kgs.cluster.v1.BurnResponse.BurnedEntry
-	nil,                       // 31: kgs.cluster.v1.BurnResponse.WaitingEntry
-	(*pb.Command)(nil),        // 32: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 33: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 34: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 35: kgs.fsm.v1.Floor
-	(*pb.ForeignKeys)(nil),    // 36: kgs.fsm.v1.ForeignKeys
-	(*pb.CodeReport)(nil),     // 37: kgs.fsm.v1.CodeReport
-	(*pb.Used)(nil),           // 38: kgs.fsm.v1.Used
-	(*pb.Keyspace)(nil),       // 39: kgs.fsm.v1.Keyspace
+	(*BurnResponse)(nil),      // 21: kgs.cluster.v1.BurnResponse
+	(*RemoveRequest)(nil),     // 22: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 23: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
+	(*MemberList)(nil),        // 26: kgs.cluster.v1.MemberList
+	nil,                       // 27: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	nil,                       // 28: kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	nil,                       // 29: kgs.cluster.v1.BurnResponse.BurnedEntry
+	nil,                       // 30: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 31: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 32: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 33: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 34: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 35: kgs.fsm.v1.ForeignKeys
+	(*pb.CodeReport)(nil),     // 36: kgs.fsm.v1.CodeReport
+	(*pb.Used)(nil),           // 37: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	32, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	31, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	33, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	32, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	34, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	33, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
-	27, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
-	28, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	26, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
+	27, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
 	14, // 11: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
 	15, // 12: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	35, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	21, // 14: kgs.cluster.v1.JoinRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	36, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	37, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	20, // 17: kgs.cluster.v1.JoinRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
-	22, // 18: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	29, // 19: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	35, // 20: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	21, // 21: kgs.cluster.v1.BurnRequest.loser_floors:type_name -> kgs.cluster.v1.LoserFloor
-	36, // 22: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	37, // 23: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	20, // 24: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
-	38, // 25: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
-	39, // 26: kgs.cluster.v1.LoserFloor.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	38, // 27: kgs.cluster.v1.LoserFloor.unless_known:type_name -> kgs.fsm.v1.Used
-	30, // 28: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	31, // 29: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	20, // 30: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	34, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	35, // 14: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	36, // 15: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	20, // 16: kgs.cluster.v1.JoinRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	21, // 17: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	28, // 18: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	34, // 19: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	35, // 20: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	36, // 21: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	20, // 22: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	37, // 23: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
+	29, // 24: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	30, // 25: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	20, // 26: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2459,7 +2377,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -6,15 +6,18 @@
 // Each constant names one change, and its value is the command set that introduced the change. So several
 // constants have the same value, and code uses the name of the change that it implements. The numbers are
 // stored and never change.
+//
+// No node serves below [Oldest]. The changes up to that command set have names only so that the state machine
+// can replay old logs and read old backups, and `make lint` keeps those names inside fsm.
 package cmdset
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// First is the command set of a cluster that has never switched to a newer one. Newest is the last command
-// set that this release knows.
+// The command sets that bound what this release does.
 const (
-	First  = 1
-	Newest = 20
+	First  = 1  // of a cluster that has never switched to a newer one
+	Oldest = 19 // of the previous release, and the lowest at which a node serves
+	Newest = 20 // the last that this release knows
 )
 
 // The changes of command set 2.

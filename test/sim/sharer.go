@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
@@ -187,7 +186,6 @@ const browser = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefo
 
 // visit follows a link. The log counts visits that are limited, each once.
 func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (redirected bool) {
-	journal := p.node.Machine().Version() >= cmdset.VisitJournal
 	s.links.mu.Lock()
 	before, version := s.w.today(), link.version
 	settled := s.w.now()-time.Duration(s.w.aged.Load()) > 2*ageEach // the nodes have compared their clocks
@@ -215,9 +213,7 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 		if known && settled && before.Sub(link.expires) > clockSlack {
 			s.w.violate("limits", "%s redirects from %s at %s, and expired at %s", p.name, link.key, before, link.expires)
 		}
-		if journal {
-			link.served[p]++
-		}
+		link.served[p]++
 		return true
 	}
 	link.asked--

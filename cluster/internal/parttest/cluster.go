@@ -25,6 +25,7 @@ import (
 type Node struct {
 	Disk, Fault    string
 	Commands       uint32
+	CommandsInUse  uint32
 	RequiresTokens bool
 	TokensOff      bool
 	Lag            uint64 // entries that it has neither stored nor applied
@@ -120,6 +121,7 @@ func (c *Cluster) Status(id string) *clusterpb.StatusResponse {
 		Disk:           cmp.Or(n.Disk, DiskID(id)),
 		Http:           "http://" + id,
 		Commands:       cmp.Or(n.Commands, fsm.Version),
+		CommandsInUse:  n.CommandsInUse,
 		Fault:          n.Fault,
 		RequiresTokens: n.RequiresTokens,
 		TokensOff:      n.TokensOff,

@@ -48,3 +48,7 @@ func (n *Node) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQue
 func (n *Node) VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
 	return fsm.VisitedLinks{}, n.enter(ctx, "VisitedLinks", l, q.Domain, q.Tag)
 }
+
+func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
+	return n.AddVisits(ctx, fsm.AddUpVisits(batch))
+}

@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Counters are what a node says of a key space, with the names of the HTTP API.
@@ -62,7 +60,6 @@ func (m *matching) counters(a *account, h *History, rules Rules) {
 			continue
 		}
 
-		c.Issued -= min(c.Issued, m.earlyAliasesIn(a))
 		fault := cmp.Or(c.IssuedFault(held, doubtful), m.grantedFault(a, c, returned), m.excludedFault(c, h))
 		if fault == "" && c.Aliases > 0 && a.lengths[0].Row.Standalone {
 			fault = "aliases have claimed keys of a standalone key space"
@@ -71,34 +68,6 @@ func (m *matching) counters(a *account, h *History, rules Rules) {
 			m.found = append(m.found, Violation{"counters", fmt.Sprintf("%s: %+v", fault, c)})
 		}
 	}
-}
-
-// noteEarlyAlias keeps an alias that no tally has counted, because the cluster still used an older command set.
-func (r *Replayed) noteEarlyAlias(c *pb.Command) {
-	alias := c.GetCreateLink().GetAlias()
-	if alias == "" || r.Model.State.Version >= cmdset.Tallies {
-		return
-	}
-
-	if r.earlyAliases == nil {
-		r.earlyAliases = map[string]bool{}
-	}
-	r.earlyAliases[alias] = true
-}
-
-// earlyAliasesIn returns how many keys of a key space are early aliases. They count as issued.
-func (m *matching) earlyAliasesIn(a *account) (n uint64) {
-	first := a.lengths[0]
-	if first.Row.Tally.GetUncertain() == 0 { // it began empty
-		return 0
-	}
-
-	for alias := range m.earlyAliases {
-		if _, ok := first.Perm.Position(alias); ok {
-			n++
-		}
-	}
-	return n
 }
 
 // held returns how many keys of a key space callers and links have, and how often a key was returned. The log settles

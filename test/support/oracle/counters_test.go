@@ -101,22 +101,6 @@ func TestCheckCounters(t *testing.T) {
 	}
 }
 
-// Only an alias from before the upgrade counts as issued.
-func TestCountersOfAliasesAroundAnUpgrade(t *testing.T) {
-	l := newLog()
-	early, late := l.key(5000), l.key(5001)
-	ops := []Op{index(l.add(createOf(early, "u")), alias(0, 1, early, "u"))}
-	l.add(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
-	ops = append(ops, index(l.add(createOf(late, "u")), alias(2, 3, late, "u")))
-	state := mustReplay(t, l)
-
-	for issued, want := range map[uint64]string{1: "", 2: "too many keys count as issued"} {
-		rules := rules
-		rules.Counters = []Counters{{Name: fsm.DefaultKeyspace, Issued: issued, Buffered: 1000}}
-		expect(t, state.Check(history(ops...), rules), want)
-	}
-}
-
 // A link may waste a key only during an exclusion.
 func TestAccountsOfKeysLentDuringAnExclusion(t *testing.T) {
 	l := newUpgradedLog()

@@ -39,7 +39,7 @@ var unguarded = []bug{
 	{
 		name:    "recovery-always-wins",
 		words:   "a recovery that has served nobody stops a majority that has",
-		edits:   []edit{{"cluster/internal/storage/identity/splitbrain.go", "	{\"an older release yields", "	{\"planted\", func(s sides) bool { return s.own.Count != s.peer.Count }, func(s sides) bool { return !s.isLater() }},\n	{\"an older release yields"}},
+		edits:   []edit{{"cluster/internal/storage/identity/splitbrain.go", "	{\"one side has written more", "	{\"planted\", func(s sides) bool { return s.own.Count != s.peer.Count }, func(s sides) bool { return !s.isLater() }},\n	{\"one side has written more"}},
 		profile: sim.Mistakes,
 	},
 	{

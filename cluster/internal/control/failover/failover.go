@@ -189,7 +189,7 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 			go func() {
 				answer := &clusterpb.GoneResponse{}
 				if peers.Call(asking, d.cfg.Client, peers.Target(s), peers.MethodGone, &clusterpb.GoneRequest{Leader: leader.ID}, answer) != nil {
-					answer.Gone = false // unreachable, or an older release without this method
+					answer.Gone = false // unreachable
 				}
 				answers <- survivor{id, answer}
 			}()

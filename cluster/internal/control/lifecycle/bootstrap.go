@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -139,6 +140,9 @@ func (l *Loop) probeInitial(ctx context.Context, id, addr string) result {
 	r := l.probe(id, addr)
 	if r.err == nil {
 		r.status, r.requestErr = l.Node.Status(ctx, mux.At(id, addr))
+	}
+	if r.err == nil && r.requestErr == nil {
+		r.requestErr = peers.CheckRelease(r.status)
 	}
 	return r
 }

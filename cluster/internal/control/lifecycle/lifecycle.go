@@ -168,10 +168,12 @@ func (l *Loop) step(f Facts) error {
 	}
 
 	var err error
-	switch {
+	switch tooOld := l.findTooOld(); {
 	case f.Stored > 0 || l.joined.Load():
 		l.enter(Member)
 		l.stepMember(f)
+	case tooOld != nil:
+		err = tooOld
 	case l.state == Joining || len(l.Join) > 0 || len(l.File.Addresses()) > 0:
 		l.enter(Joining)
 		err = l.stepJoining()

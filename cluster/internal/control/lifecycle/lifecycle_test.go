@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	fsmpb "github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -32,12 +34,13 @@ var three = map[string]string{"n1": "n1:1", "n2": "n2:1", "n3": "n3:1"}
 
 // fakePeer says how the node at an address answers. The zero value is a new node with the same settings.
 type fakePeer struct {
-	cluster string            // to which it belongs, with a log
-	list    string            // its initial cluster, if that differs
-	refusal *identity.Refusal // of probes
-	joinErr error
-	down    bool // a probe fails at once
-	hangs   bool // a probe does not end
+	cluster  string            // to which it belongs, with a log
+	list     string            // its initial cluster, if that differs
+	refusal  *identity.Refusal // of probes
+	joinErr  error
+	commands uint32 // in its status; 0: cmdset.Oldest
+	down     bool   // a probe fails at once
+	hangs    bool   // a probe does not end
 }
 
 // fakeNode is a Node with its peers. A peer's id is the host of its address.
@@ -173,7 +176,12 @@ func (n *fakeNode) Facts() Facts {
 
 func (n *fakeNode) Status(_ context.Context, target string) (*pb.StatusResponse, error) {
 	p := n.peer(target)
-	status := &pb.StatusResponse{ClusterId: p.cluster, InitialCluster: list + p.list}
+	status := &pb.StatusResponse{
+		Node:           "peer",
+		ClusterId:      p.cluster,
+		InitialCluster: list + p.list,
+		Commands:       cmp.Or(p.commands, cmdset.Oldest),
+	}
 	if p.cluster != "" {
 		status.HasState, status.Applied = true, 5
 	}

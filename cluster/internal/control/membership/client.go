@@ -128,7 +128,6 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 	// The leader need not burn the keys too.
 	report := &clusterpb.BurnRequest{Floors: r.Floors, Keys: r.Keys, Codes: r.Codes, Leases: r.Leases}
 	r.Floors = nil
-	r.LoserFloors = nil
 	r.Keys = nil
 	r.Codes = nil
 	r.Leases = nil

@@ -220,8 +220,7 @@ func (m *Mover) areFaster(voters []peers.Member) bool {
 	own := m.cfg.Health.Writes.Speed().Write
 
 	return own >= health.SlowWrite && m.othersSuffice(voters, func(v peers.Member) bool {
-		known := v.Status.WriteMs != nil // older releases do not say
-		return known && m.hasLog(v) && v.WriteTime() < health.SlowWrite && muchFaster*v.WriteTime() <= own
+		return m.hasLog(v) && v.WriteTime() < health.SlowWrite && muchFaster*v.WriteTime() <= own
 	})
 }
 

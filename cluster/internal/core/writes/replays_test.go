@@ -8,9 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// A front end of an older release knows no new error code, checks no replay, and replaces a refusal without
-// a log index by the stored answer.
-func TestTheLeaderRefusesReturnedKeysSoThatEveryReleaseUnderstands(t *testing.T) {
+// A front end replaces a refusal without a log index by the stored answer.
+func TestTheLeaderRefusesToReplayReturnedKeys(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		take := func() *pb.Result {
 			cmd := &pb.Command{

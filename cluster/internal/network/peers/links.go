@@ -13,7 +13,7 @@ const rumorAge = 3 * time.Second
 // CannotCall reports whether the member says that it cannot call the other one, which has
 // answered this node.
 func (m Member) CannotCall(other Member) bool {
-	uptime := other.Status.GetUptimeMs() // older releases say 0
+	uptime := other.Status.GetUptimeMs() // 0 without a status
 	justStarted := 0 < uptime && uptime < rumorAge.Milliseconds()
 	return !justStarted && slices.Contains(m.Status.GetCannotCall(), string(other.ID))
 }

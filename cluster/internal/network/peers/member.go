@@ -10,7 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 )
 
 // Member is a member of the cluster, and its answer to a request for its status.
@@ -58,7 +60,7 @@ func (m Member) CatchUp() string {
 	case m.Fault() != nil:
 		return ""
 	case errors.Is(m.Unreplicated, ErrSentState):
-		return cmp.Or(m.Status.CatchUp, CatchUpRunning) // older releases do not say
+		return cmp.Or(m.Status.CatchUp, CatchUpRunning) // the first bytes may not have arrived
 	case m.Unreplicated != nil:
 		return ""
 	}
@@ -88,9 +90,13 @@ func All(raft.Server) bool { return true }
 // IsVoter selects the members that vote.
 func IsVoter(s raft.Server) bool { return s.Suffrage == raft.Voter }
 
-// Commands returns the newest command set that a node supports. Nodes of command set 1 report 0.
-func Commands(message interface{ GetCommands() uint32 }) uint32 {
-	return max(message.GetCommands(), 1)
+// CheckRelease returns an error that wraps identity.ErrOlderRelease if a status is from a node that cannot run
+// beside this one.
+func CheckRelease(status *clusterpb.StatusResponse) error {
+	if status.Commands < cmdset.Oldest {
+		return identity.TooOld(status.Node)
+	}
+	return nil
 }
 
 var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)

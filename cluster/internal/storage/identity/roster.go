@@ -10,7 +10,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -191,7 +190,7 @@ func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	}
 
 	applied = raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
-	if cmdset.Of(state) < cmdset.LastChange {
+	if !fsm.RecordsLastChange(state) {
 		// Such a state does not record its last change, so every entry counts as one.
 		applied = raftlog.Position{Index: end.Index, Term: end.Term}
 	}

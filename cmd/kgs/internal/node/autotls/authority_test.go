@@ -12,7 +12,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -71,7 +70,7 @@ func TestAnswersOfTheCA(t *testing.T) {
 				Log:       hclog.NewNullLogger(),
 			}
 			config.Roots.AddCert(server.Certificate())
-			w := newWorld(t, fsm.Version)
+			w := newWorld(t)
 			l := &lease{
 				m:      New(&node{world: w, id: "n1"}, w.machine, config),
 				holder: 1,

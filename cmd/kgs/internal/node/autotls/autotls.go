@@ -28,7 +28,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -127,9 +126,7 @@ func (m *Manager) enroll(ctx context.Context) bool {
 			_ = m.replaceSettings(ctx, &pb.CertificateClient{Node: id}) // the next tick tries again
 		}
 	}
-	return own != nil &&
-		m.state.Version() >= cmdset.Certificates &&
-		(proto.Equal(own, clients[own.Node]) || m.replaceSettings(ctx, own) == nil)
+	return own != nil && (proto.Equal(own, clients[own.Node]) || m.replaceSettings(ctx, own) == nil)
 }
 
 // ownSettings returns the row for this node, or nil if ACME is off.

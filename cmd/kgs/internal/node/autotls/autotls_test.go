@@ -19,7 +19,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
@@ -36,7 +35,7 @@ func (n *node) served(name string) *tls.Certificate {
 }
 
 func TestLifeOfACertificate(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		n1, off := w.start("n1", "ca"), w.start("n2", "")
 		w.addDomain("go.example")
 		w.addDomain("a.localhost")
@@ -74,7 +73,7 @@ func TestLifeOfACertificate(t *testing.T) {
 }
 
 func TestTheLockPassesOnAndFences(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		hang := make(chan struct{})
 		w.hang = hang
 		resume := sync.OnceFunc(func() { close(hang) })
@@ -94,7 +93,7 @@ func TestTheLockPassesOnAndFences(t *testing.T) {
 }
 
 func TestTheDirectoryOfMostNodesCounts(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.start("n1", "staging")
 		n2 := w.start("n2", "staging")
 		n3 := w.start("n3", "real")
@@ -117,24 +116,16 @@ func TestTheDirectoryOfMostNodesCounts(t *testing.T) {
 	})
 }
 
-func TestOrdersWaitForTheUpgrade(t *testing.T) {
-	inWorld(t, cmdset.Certificates-1, func(w *world) {
-		n1 := w.start("n1", "ca")
-		w.wantOrders(time.Minute)
-		if c := n1.Certificate(fsm.DefaultDomain); !strings.Contains(c.Detail, "upgraded") || w.machine.Applied() != 1 {
-			t.Errorf(`%+v after %d entries; want "upgraded" in c.Detail and w.machine.Applied() = 1`,
-				c, w.machine.Applied())
+func TestANodeWithoutACMEReportsNoCertificate(t *testing.T) {
+	inWorld(t, func(w *world) {
+		if c := w.start("n1", "").Certificate(fsm.DefaultDomain); c != nil {
+			t.Errorf("got %+v, want nil", c)
 		}
-		if c := w.start("n2", "").Certificate(fsm.DefaultDomain); c != nil {
-			t.Errorf("without ACME: got %+v, want nil", c)
-		}
-		w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: cmdset.Certificates}}})
-		w.wantOrders(time.Second, "n1 s.example")
 	})
 }
 
 func TestAWrongClockCausesNoFloodOfOrders(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.skew = 365 * 24 * time.Hour
 		n1 := w.start("n1", "ca")
 		w.wantOrders(4*time.Minute, "n1 s.example")
@@ -146,7 +137,7 @@ func TestAWrongClockCausesNoFloodOfOrders(t *testing.T) {
 }
 
 func TestTheCACanAskForAnEarlyRenewal(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		n1 := w.start("n1", "ca")
 		askNow := func() {
 			l, err := n1.acquire(w.t.Context(), w.machine.Certificates().Lock.Revision)
@@ -173,7 +164,7 @@ func limited(retryAfter string) error {
 }
 
 func TestARateLimitDelaysOnlyItsName(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.refusal = limited("90")
 		w.start("n1", "ca")
 		w.set(func() { w.refusal = nil })
@@ -186,7 +177,7 @@ func TestARateLimitDelaysOnlyItsName(t *testing.T) {
 }
 
 func TestAFormerHostKeepsItsCertificate(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.start("n1", "ca").stop()
 		w.start("n2", "ca").stop()
 		w.host, w.refusal = "typo.example", errDNS
@@ -215,7 +206,7 @@ func TestAFormerHostKeepsItsCertificate(t *testing.T) {
 }
 
 func TestAValidCertificateReplacesAnExpiredOne(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		n1 := w.start("n1", "ca")
 		n1.stop()
 		issued := n1.served("s.example")
@@ -318,7 +309,7 @@ func (l laggard) Certificates(_ context.Context, level cluster.Level) (*fsm.Cert
 }
 
 func TestPortsOfANodeThatLags(t *testing.T) {
-	inWorld(t, fsm.Version, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.addDomain("go.example")
 		own := &tls.Certificate{}
 		challenge := acme.Challenge{

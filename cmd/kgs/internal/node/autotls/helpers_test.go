@@ -41,11 +41,11 @@ type world struct {
 
 const lifetime = 90 * time.Minute
 
-func inWorld(t *testing.T, version uint32, test func(*world)) {
-	check.Bubble(t, func(t *testing.T) { test(newWorld(t, version)) })
+func inWorld(t *testing.T, test func(*world)) {
+	check.Bubble(t, func(t *testing.T) { test(newWorld(t)) })
 }
 
-func newWorld(t *testing.T, version uint32) *world {
+func newWorld(t *testing.T) *world {
 	db, err := store.Open(store.Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10})
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +55,7 @@ func newWorld(t *testing.T, version uint32) *world {
 	if w.machine, err = fsm.New(db); err != nil {
 		t.Fatal(err)
 	}
-	w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: version}}})
+	w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
 	return w
 }
 

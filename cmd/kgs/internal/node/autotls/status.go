@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
@@ -62,8 +61,6 @@ func (m *Manager) status(v view, name string, now time.Time) *client.Certificate
 		c.State = client.CertificateValid
 	case f != nil:
 		c.State = client.CertificateFailed
-	case m.state.Version() < cmdset.Certificates:
-		c.State, c.Detail = client.CertificatePending, "the cluster orders certificates once every node is upgraded and reachable"
 	default:
 		c.State = client.CertificatePending
 	}

@@ -1,0 +1,39 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// An empty node neither joins nor founds a cluster with a node whose release is too old. It exits before it
+// has asked for anything, so the old cluster gains no member that would never run. Once a node is a member,
+// membership.Upgrader watches for such releases.
+
+// checkRelease returns an error unless a peer that has passed the handshake runs a supported release. It asks
+// for the peer's status if the hello has no command set.
+func (l *Loop) checkRelease(ctx context.Context, peer identity.Hello, addr string) error {
+	if peer.Commands != 0 {
+		return nil
+	}
+
+	status, err := l.Node.Status(ctx, mux.At(peer.NodeID, addr))
+	if err != nil {
+		return err
+	}
+	return peers.CheckRelease(status)
+}
+
+// findTooOld returns an error if a node that the settings name runs a release that is too old.
+func (l *Loop) findTooOld() error {
+	for _, c := range l.contacts {
+		err := errors.Join(c.err, c.requestErr)
+		if c.hasSay && errors.Is(err, identity.ErrOlderRelease) {
+			return err
+		}
+	}
+	return nil
+}
