@@ -78,9 +78,9 @@ type published struct {
 }
 
 // New returns the state machine over the state in db.
-func New(db *store.DB) (*Machine, error) { return newMachine(db, NewChangeLog()) }
+func New(db *store.DB) (*Machine, error) { return newMachine(db, newChangeLog()) }
 
-func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
+func newMachine(db *store.DB, changes *changelog.Log) (*Machine, error) {
 	m := &Machine{db: db, changes: changes}
 	m.dedup = dedup.New(&m.tx)
 	m.keys = keytable.New(&m.tx)

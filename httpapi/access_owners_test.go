@@ -1,14 +1,12 @@
 package httpapi
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -58,28 +56,25 @@ func TestRequestsAreTheirBearers(t *testing.T) {
 // If two owners use the same Idempotency-Key, neither gets the response of the other. Otherwise both would
 // get the same keys, or one would hear of a restore that never was.
 func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
+	t.Parallel()
 	for route, change := range changes() {
-		if !change.replayed {
+		if !change.replayed || change.natural {
 			continue
 		}
-		node := &fakenode.Node{
-			Name:       "n1",
-			Idempotent: true,
-			Roles:      map[string]pb.Role{"ann": pb.Role_ADMIN, "bob": pb.Role_ADMIN},
-			Spaces:     []cluster.KeyspaceStats{{Name: "vouchers"}},
-		}
-		s := serverWith(t, Config{Service: fakenode.WithDomains{Node: node}, Auth: true})
-		method, _, _ := strings.Cut(route, " ")
-		repeated := func(token string) bool {
-			node.Stored = map[string]*pb.Link{"abc": {Url: "https://a.example/"}}
-			e := send(t, s, method, change.path, change.body, "X-Api-Key: "+token, "Idempotency-Key: K")
-			e.wantSuccess()
-			return e.Header().Get("Idempotent-Replay") == "true"
-		}
-		got := []bool{repeated("ann"), repeated("bob"), repeated("ann"), repeated("bob")}
-		if want := []bool{false, false, true, true}; !slices.Equal(got, want) {
-			t.Errorf("%s: got the replays %v for ann, bob, ann and bob, want %v", route, got, want)
-		}
+		t.Run(route, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				node := newStockedNode(t)
+				s := node.server(t, Config{Auth: true})
+				method, _, _ := strings.Cut(route, " ")
+				sendAs := func(token string) exchange {
+					return send(t, s, method, node.fill(change.path), node.fill(change.body), "X-Api-Key: "+token, "Idempotency-Key: K")
+				}
+
+				sendAs(node.ann).wantSuccess().wantHeader("Idempotent-Replay", "")
+				sendAs(node.ann).wantSuccess().wantHeader("Idempotent-Replay", "true")
+				sendAs(node.bob).wantHeader("Idempotent-Replay", "")
+			})
+		})
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -15,7 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -38,32 +37,34 @@ func TestSaveSnapshot(t *testing.T) {
 }
 
 func TestRestoreSnapshot(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newFakeServer(t, node)
-	send(t, s, "PUT", snapshotPath+"?floor=12345678901", "the backup", "Idempotency-Key: k").
-		wantStatus(200).wantHeader("X-Kgs-Index", "15").
-		wantBody(`{"index":15,"backup":{"cluster_id":"c-old","index":5,"term":2,"time":"2026-03-04T05:06:07.089Z"},` +
-			`"adopted":true,"links":3,"links_lost":1,"keyspaces":[` +
-			`{"name":"default","burned":100,"high_water_mark":120,"left":7},{"name":"full","burned":9,"high_water_mark":9,"left":0}],` +
-			`"warnings":["if cluster c-old issued keys of \"default\" from position 120 on after the backup, this cluster can issue them again",` +
-			`"key space \"full\" has no keys left"]}` + "\n")
-	args := node.Asked()[0].(fakenode.Call).Args
-	if want := (cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}); args[0] != "the backup" ||
-		!reflect.DeepEqual(args[1], want) {
-		t.Errorf("the node was asked to restore %v, want the backup and %+v", args, want)
-	}
-	send(t, s, "PUT", snapshotPath+"?floor=vouchers=9&floor=5&floor=a%3D7", "x").wantStatus(200)
-	if r := node.Asked()[0].(fakenode.Call).Args[1].(cluster.RestoreRequest); r.Floors.String() != "5 a=7 vouchers=9" {
-		t.Errorf("the node was asked to restore with the floors %v, want 5 a=7 vouchers=9", &r.Floors)
-	}
-	node.Err = fsm.ErrBackup
-	send(t, s, "PUT", snapshotPath, "x").wantProblem(400, "invalid_backup")
-	node.Err = &cluster.UnknownOutcomeError{Request: "r-1"}
-	send(t, s, "PUT", snapshotPath, "x").wantProblem(504, "outcome_unknown")
-	node.Err = nil
-	r := httptest.NewRequest("PUT", snapshotPath, iotest.ErrReader(errors.New("broken off")))
-	sendRequest(t, s, r).wantProblem(400, "invalid_request", "broken off")
-	send(t, s, "POST", snapshotPath, "x").wantProblem(405, "method_not_allowed")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		old := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}})
+		file := old.backup()
+		header := check.Must(fsm.InspectBackup(strings.NewReader(file)))
+		node := newNode(t)
+		s := newServer(t, node)
+
+		e := send(t, s, "PUT", snapshotPath+"?floor=12345678901", file, "Idempotency-Key: k").wantStatus(200)
+		e.wantText(
+			fmt.Sprintf(`{"index":%s,"backup":{"cluster_id":%q,"index":%d,"term":%d,"time":%q},`,
+				e.Header().Get("X-Kgs-Index"), old.ClusterID(), header.Index, header.Term, strictjson.FormatTime(header.Time)),
+			`"adopted":true,"links":1,"links_lost":0,"keyspaces":[{"name":"default",`,
+			`"high_water_mark":12345678901,`,
+			`"warnings":["if cluster `+old.ClusterID()+` issued keys `)
+		want := cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}
+		check.DeepEqual(t, node.argsOf("RestoreBackup")[0].(cluster.RestoreRequest), want)
+
+		send(t, s, "PUT", snapshotPath+"?floor=vouchers=9&floor=5&floor=a%3D7", "x").wantProblem(400, "invalid_backup")
+		floors := node.argsOf("RestoreBackup")[0].(cluster.RestoreRequest).Floors
+		check.Equal(t, floors.String(), "5 a=7 vouchers=9")
+
+		r := httptest.NewRequest("PUT", snapshotPath, iotest.ErrReader(errors.New("broken off")))
+		sendRequest(t, s, r).wantProblem(400, "invalid_request", "broken off")
+		send(t, s, "POST", snapshotPath, "x").wantProblem(405, "method_not_allowed")
+		node.err = &cluster.UnknownOutcomeError{Request: "r-1"}
+		send(t, s, "PUT", snapshotPath, file).wantProblem(504, "outcome_unknown")
+	})
 }
 
 // The deadline of a request applies neither to a restore nor to the rest of a backup after its first byte.
@@ -175,6 +176,51 @@ func TestALongRestoreIsNotCutOff(t *testing.T) {
 		check.Equal(t, response.StatusCode, 200)
 		if took := time.Since(began); took < 3*snapshotStall {
 			t.Errorf("the restore took %v, want it delayed by %v", took, 3*snapshotStall)
+		}
+	})
+}
+
+func TestOnlyTheHeaderOfABackup(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		send(t, s, "GET", snapshotPath+"?only=rows", "").wantProblem(400, "invalid_request", "want header")
+
+		got := send(t, s, "GET", snapshotPath+"?only=header", "").Body
+		header, err := fsm.InspectBackup(got)
+		if err != nil || header.ClusterId != node.ClusterID() || got.Len() != 0 {
+			t.Errorf("got %v, %v and %d more bytes, want only the header of this cluster's backup", header, err, got.Len())
+		}
+	})
+}
+
+func TestRestoreRefusals(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for _, floor := range []string{"0", "-1", "many", "18446744073709551616", "a=0", "a=", "=5", "a=5&floor=a=6", "1&floor=2"} {
+			send(t, s, "PUT", snapshotPath+"?floor="+floor, "x").wantProblem(400, "invalid_request", "floor")
+		}
+		send(t, s, "PUT", snapshotPath, "x", "Idempotency-Key: \x01").wantProblem(400, "invalid_idempotency_key")
+		wantUnasked(t, node)
+	})
+}
+
+func TestOnlyClientsThatAskGetAJob(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for headers, status := range map[string]int{
+			"Prefer: respond-async": 202, "Prefer: wait=5, Respond-Async; a=b": 202, "Prefer: wait=5\nPrefer: respond-async": 202,
+			"Prefer: ": 200, "Prefer: respond-async-later": 200, "Prefer: wait; respond-async": 200,
+		} {
+			if got := send(t, s, "PUT", snapshotPath, node.backup(), strings.Split(headers, "\n")...).Code; got != status {
+				t.Errorf("%q: status %d, want %d", headers, got, status)
+			}
+			time.Sleep(10 * time.Second) // a job ends
 		}
 	})
 }

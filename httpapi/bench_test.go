@@ -12,13 +12,11 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
 // instant responds at once, so that the benchmarks measure only this package.
-type instant struct{ fakenode.Node }
+type instant struct{ *cluster.Node }
 
 var (
 	oneKey  = cluster.Keys{Keyspace: "default", Length: 6, Bytes: []byte("aB3xZ9"), Receipt: make([]byte, 30)}
@@ -37,7 +35,7 @@ func (*instant) CreateLinks(_ context.Context, rs []cluster.CreateRequest) []clu
 func (*instant) Age() (time.Duration, bool) { return 42 * time.Millisecond, false }
 
 func instantServer(b *testing.B) http.Handler {
-	s, err := New(Config{Service: &instant{fakenode.Node{Name: "n1"}}, Open: true})
+	s, err := New(Config{Service: &instant{newNodeInRealTime(b).Node}, Open: true})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -102,7 +100,7 @@ func BenchmarkAuth(b *testing.B) {
 		b.Run(map[bool]string{false: "off", true: "on"}[auth], func(b *testing.B) {
 			tokens := newNodeInRealTime(b)
 			text := tokens.tokenFor(pb.Role_ADMIN)
-			s, err := New(Config{Service: &guardedInstant{tokens: tokens}, Auth: auth, Open: true})
+			s, err := New(Config{Service: &instant{tokens.Node}, Auth: auth, Open: true})
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -116,15 +114,6 @@ func BenchmarkAuth(b *testing.B) {
 			}
 		})
 	}
-}
-
-type guardedInstant struct {
-	instant
-	tokens *testNode
-}
-
-func (g *guardedInstant) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
-	return g.tokens.Authenticate(ctx, token)
 }
 
 // Measures what clients see, over keep-alive connections.

@@ -157,37 +157,13 @@ var ReservedAliases = paths.Reserved()
 var Reserved = paths.NotIssued()
 
 // SignIn describes an OpenID Connect provider, and who gets in through it. It should be the same
-// on all nodes. Its fields are:
-//
-//   - Issuer string: the provider's URL, with https, or http on loopback.
-//   - ClientID string: the id under which the provider knows kgs.
-//   - ClientSecret string: the secret of that client, or "" for a public client.
-//   - PageURL string: the address of /ui/ in people's browsers. The provider must know it as a
-//     redirect URI.
-//   - Roles []string: rules such as group:staff=write, domain:example.org=read or
-//     email:ann@example.org=editor@go.example.org. A person gets the highest role among the
-//     rules that match, and no session without one.
-//   - GroupsClaim string: the claim with a person's groups, or a path such as
-//     realm_access.roles. Default: groups.
-//   - Scopes []string: scopes to request in addition to openid, email, profile and, if a rule
-//     needs it, groups. A minus sign removes one of the last three, as in -groups.
-//   - TrustEmail bool: accept an address if the provider does not say whether it is verified.
-//   - AlwaysTrustEmail bool: accept even an address that the provider calls unverified. People
-//     who can choose their address can then take the role and the links of anybody else.
-//   - SessionTTL time.Duration: how long a session lasts, from 1 minute to 30 days. Default:
-//     DefaultSessionTTL.
-//   - Transport http.RoundTripper: reaches the provider; nil: http.DefaultTransport.
+// on all nodes.
 type SignIn = signin.Config
 
 // DefaultSessionTTL is the default of SignIn.SessionTTL.
 const DefaultSessionTTL = signin.DefaultTTL
 
-// Certificates gets the certificates of the domains from a CA. It is an interface with two methods:
-//
-//   - Certificate(domain string) *client.Certificate returns the state of a domain's certificate,
-//     or nil if the cluster gets none. It must not wait.
-//   - RetryCertificate(ctx context.Context, name string) error ends the wait after a failed order
-//     for the host name of a certificate.
+// Certificates gets the certificates of the domains from a CA.
 type Certificates = domains.Certificates
 
 // withDefaults returns c with its zero values replaced, and without a slash at the end of BaseURL.

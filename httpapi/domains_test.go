@@ -272,3 +272,53 @@ func TestVisitsLeft(t *testing.T) {
 		}
 	})
 }
+
+func TestInvalidDomains(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+
+		for _, name := range []string{"kgs.example:8443", "Default"} {
+			send(t, s, "POST", "/v1/domains", `{"name":"`+name+`"}`).wantProblem(409, "domain_exists", "default domain")
+		}
+		send(t, s, "POST", "/v1/domains", `{}`).wantProblem(400, "invalid_request", "host name")
+		for field := range strings.FieldsSeq("root_url unknown_key_url unknown_path_url expired_url paused_url") {
+			send(t, s, "POST", "/v1/domains", `{"name":"b.example","`+field+`":"https://B.example/x"}`).wantProblem(400, "invalid_url", field, "the domain itself")
+			send(t, s, "PATCH", "/v1/domains/default", `{"`+field+`":"javascript:x"}`).wantProblem(400, "invalid_url", field)
+		}
+		for body, detail := range map[string]string{`{}`: "nothing to change", `{"root_url":null}`: `"" for none`, `{"name":"c.example"}`: "unknown field"} {
+			send(t, s, "PATCH", "/v1/domains/b.example", body).wantProblem(400, "invalid_request", detail)
+		}
+		send(t, s, "PATCH", "/v1/domains/default", `{"try_lower_case":"yes"}`).wantProblem(400, "invalid_request", "true or false")
+		send(t, s, "PATCH", "/v1/domains/default", `{"keyspace":null}`).wantProblem(400, "invalid_request", `"" for the default one`)
+		send(t, s, "PATCH", "/v1/domains/default", `{"keyspace":"`+strings.Repeat("x", 65)+`"}`).wantProblem(404, "keyspace_not_found")
+		send(t, s, "POST", "/v1/domains/go.example.com/certificate/retry", "").wantProblem(501, "not_supported", "--acme-email")
+		wantUnasked(t, node)
+	})
+}
+
+// A node that lags asks the leader before it refuses a name.
+func TestAskAllowsOnlyOwnNames(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		_, added := node.PutDomain(t.Context(), &pb.PutDomain{Name: "go.example.com", Create: true}, nil)
+		check.NoError(t, added.Err)
+
+		s := serverWith(t, Config{Service: withoutDomainSet{node}, BaseURL: "https://Bücher.example:8443/go", OwnHosts: []string{"n1.example"}})
+		for name, status := range map[string]int{
+			"xn--bcher-kva.example": 200, "go.example.com": 200, "GO.example.com.": 200,
+			"a.go.example.com": 404, "n1.example": 404, "default": 404, "": 400, "127.0.0.1": 400, "localhost": 400,
+		} {
+			if e := send(t, s, "GET", "/v1/tls/ask?domain="+name, ""); e.Code != status {
+				t.Errorf("%q: %d, want %d", name, e.Code, status)
+			}
+		}
+	})
+}
+
+// withoutDomainSet has not applied any domain yet.
+type withoutDomainSet struct{ *testNode }
+
+func (withoutDomainSet) DomainSet() *fsm.DomainSet { return nil }

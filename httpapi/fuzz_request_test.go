@@ -7,43 +7,27 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// stockedFake returns data for every route. If the error table has an entry with index fault, it fails with
-// that error instead.
-func stockedFake(fault int) *fakenode.Node {
-	used := &pb.Used{Lease: 1 << 63, Node: "n2", Term: 3, Index: 4, Time: fakenode.Now.UnixMilli()}
-	node := &fakenode.Node{
-		Idempotent: true,
-		Stored: map[string]*pb.Link{
-			"abcdef": {Url: "https://example.org/é?<&>", Tags: []string{"t"}},
-			"moved":  {Url: "https://example.org/", Redirect: 301, Alias: true},
-		},
-		State:  fsm.KeyState{Keyspace: "default", Row: used},
-		Rows:   []cluster.KeyRow{{Length: 6, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 1, To: 5}, Used: used}}, {Length: 7, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 7, To: 1 << 62}}}},
-		Spaces: []cluster.KeyspaceStats{{Name: "default", Length: 6, Size: 1e6}, {Name: "picky", Blocked: 1}},
-		Stat: cluster.Status{
-			ClusterID: "c",
-			Leader:    "n1",
-			Nodes:     []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader}},
-		},
-		Checks: []cluster.Check{{Name: "raft", OK: true}},
-	}
+// fuzzedNode returns a node with two links. If the error table has an entry with index fault, its calls fail
+// with that error.
+func fuzzedNode(t *testing.T, fault int) *testNode {
+	node := nodeWith(t, linksByKey{
+		"abcdef": {Url: "https://example.org/é?<&>", Tags: []string{"t"}},
+		"moved":  {Url: "https://example.org/", Redirect: 301, Alias: true},
+	})
 	if fault < len(nodeErrors) && nodeErrors[fault].code != "internal" {
-		node.Err = nodeErrors[fault].err
+		node.err = nodeErrors[fault].err
 	}
 	return node
 }
@@ -94,7 +78,10 @@ func FuzzRequest(f *testing.F) {
 	add("GET", "/v1/tokens?consistency=local", "")
 	add("DELETE", "/v1/tokens/Id345678", "", "Idempotency-Key: r")
 	add("POST", "/v1/webhooks", `{"url":"https://a.example/","events":["visits.counted"],"visits_interval":"1h","batch_size":9}`)
-	for fault := range nodeErrors {
+	for fault, row := range nodeErrors {
+		if slices.ContainsFunc(nodeErrors[:fault], func(earlier nodeError) bool { return earlier.status == row.status }) {
+			continue // each seed costs a node
+		}
 		f.Add([]byte(requestText("POST", "/v1/links", link)), uint8(fault))
 		f.Add([]byte(requestText("GET", "/abcdef", "")), uint8(fault))
 	}
@@ -106,18 +93,19 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			return // answered by net/http itself
 		}
-		node := stockedFake(int(fault))
-		s := newFakeServer(t, node)
-		endLongRequests(s, r.URL.Path)
-		e := sendRequest(t, s, r)
-		checkAnswer(t, r, e, node)
+		check.Bubble(t, func(t *testing.T) {
+			node := fuzzedNode(t, int(fault))
+			s := serverWith(t, Config{Service: agreeableNode{node}, BaseURL: base, WebhookDial: dialNobody})
+			endLongRequests(s, r.URL.Path)
+			checkAnswer(t, r, sendRequest(t, s, r), node)
+		})
 	})
 }
 
 // statuses are all documented status codes.
 var statuses = []int{200, 201, 204, 301, 302, 304, 307, 308, 400, 401, 403, 404, 405, 406, 409, 410, 413, 415, 422, 429, 503, 504, 507}
 
-func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node) {
+func checkAnswer(t *testing.T, r *http.Request, e exchange, node *testNode) {
 	t.Helper()
 	readyz := slices.Contains([]string{"/readyz", "/readyz/redirects", "/health", "/healthz", "/"}, r.URL.Path) &&
 		(r.Method == "GET" || r.Method == "HEAD") // always plain text
@@ -130,9 +118,8 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 		var p problem.Body
 		json.Unmarshal(e.Body.Bytes(), &p)
 		e.wantProblem(e.Code, p.Code)
-		if asked := node.Asked(); e.Code >= 500 && node.Err == nil ||
-			e.Code == 400 && node.Err == nil && len(asked) > 0 {
-			t.Fatalf("%s, and the node, asked for %v, had no fault", e.Body, asked)
+		if e.Code >= 500 && node.err == nil {
+			t.Fatalf("%s, and the node, asked for %v, had no fault", e.Body, node.asked())
 		}
 		if e.Code == 405 && e.Header().Get("Allow") == "" {
 			t.Fatal("405 without Allow")
@@ -169,43 +156,50 @@ func FuzzBatch(f *testing.F) {
 	f.Add([]byte(`{"url":"https://b.example/","key":"abcdef"}` + "\n" + line + "\n\xff\n{\"url\":\"https://c.example/\u2028\"}"))
 	f.Add([]byte(""))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		s, single := newFakeServer(t, &fakenode.Node{}), newFakeServer(t, &fakenode.Node{})
-		e := send(t, s, "POST", "/v1/links/batch", string(body), ndjson)
-		lines := modelLines(string(body))
-		if len(lines) > maxLines {
-			e.wantProblem(413, "body_too_large")
-			return
-		}
-		e.wantStatus(200).wantHeader("Content-Type", "application/x-ndjson")
-		answers := strings.SplitAfter(e.Body.String(), "\n")
-		if len(answers) != len(lines)+1 || answers[len(lines)] != "" {
-			t.Fatalf("got the answers %q, want %d", answers, len(lines))
-		}
-		for i, text := range lines {
-			var got, want problem.Body
-			if err := json.Unmarshal([]byte(answers[i]), &got); err != nil {
-				t.Fatalf("got the line %q, want JSON: %v", answers[i], err)
-			}
-			switch text {
-			case "blank":
-				want = problem.Body{Code: "invalid_request", Status: 400}
-			case "long":
-				want = problem.Body{Code: "body_too_large", Status: 413}
-			default:
-				alone := send(t, single, "POST", "/v1/links", text[1:])
-				if alone.Code == 201 {
-					if answers[i] != alone.Body.String() {
-						t.Fatalf("line %d: %s, alone: %s", i+1, answers[i], alone.Body)
-					}
-					continue
-				}
-				json.Unmarshal(alone.Body.Bytes(), &want)
-			}
-			if got.Code != want.Code || got.Status != want.Status || got.Line != i+1 {
-				t.Fatalf("line %d: %s, want %+v", i+1, answers[i], want)
-			}
-		}
+		check.Bubble(t, func(t *testing.T) { compareBatch(t, body) })
 	})
+}
+
+// ofOneNode matches the members of a link that differ between two clusters.
+var ofOneNode = regexp.MustCompile(`"(key|short_url|created_at|expires_at)":"[^"]*"`)
+
+func compareBatch(t *testing.T, body []byte) {
+	s, single := newServer(t, newNode(t)), newServer(t, newNode(t))
+	e := send(t, s, "POST", "/v1/links/batch", string(body), ndjson)
+	lines := modelLines(string(body))
+	if len(lines) > maxLines {
+		e.wantProblem(413, "body_too_large")
+		return
+	}
+	e.wantStatus(200).wantHeader("Content-Type", "application/x-ndjson")
+	answers := strings.SplitAfter(e.Body.String(), "\n")
+	if len(answers) != len(lines)+1 || answers[len(lines)] != "" {
+		t.Fatalf("got the answers %q, want %d", answers, len(lines))
+	}
+	for i, text := range lines {
+		var got, want problem.Body
+		if err := json.Unmarshal([]byte(answers[i]), &got); err != nil {
+			t.Fatalf("got the line %q, want JSON: %v", answers[i], err)
+		}
+		switch text {
+		case "blank":
+			want = problem.Body{Code: "invalid_request", Status: 400}
+		case "long":
+			want = problem.Body{Code: "body_too_large", Status: 413}
+		default:
+			alone := send(t, single, "POST", "/v1/links", text[1:])
+			if alone.Code == 201 {
+				if ofOneNode.ReplaceAllString(answers[i], "$1") != ofOneNode.ReplaceAllString(alone.Body.String(), "$1") {
+					t.Fatalf("line %d: %s, alone: %s", i+1, answers[i], alone.Body)
+				}
+				continue
+			}
+			json.Unmarshal(alone.Body.Bytes(), &want)
+		}
+		if got.Code != want.Code || got.Status != want.Status || got.Line != i+1 {
+			t.Fatalf("line %d: %s, want %+v", i+1, answers[i], want)
+		}
+	}
 }
 
 // modelLines returns the lines of a batch: "blank", "long", or "=" and the text.

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -193,14 +192,6 @@ func (e exchange) wantProblem(status int, code string, details ...string) exchan
 			e.request, retry, status)
 	}
 	return e
-}
-
-// wantFakeUnasked is wantUnasked for a fake node.
-func wantFakeUnasked(t testing.TB, fake *fakenode.Node) {
-	t.Helper()
-	if calls := fake.Asked(); len(calls) > 0 {
-		t.Errorf("the node got the calls %+v, want none", calls)
-	}
 }
 
 // takeAll takes the free slots, each for another client, and returns their release functions.

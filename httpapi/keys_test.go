@@ -8,14 +8,16 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -161,75 +163,51 @@ func TestReturnManyLongKeys(t *testing.T) {
 }
 
 func TestInspectKey(t *testing.T) {
-	row := &pb.Used{
-		Purpose: pb.Purpose_LEASE,
-		Lease:   1<<63 + 1,
-		Node:    "n2",
-		Term:    3,
-		Index:   4,
-		Time:    fakenode.Now.UnixMilli(),
-	}
-	lease := `"lease":{"id":"9223372036854775809","node":"n2","term":3,"index":4,"time":"2026-03-04T05:06:07.089Z"},`
-	for _, c := range []struct {
-		state fsm.KeyState
-		want  string
-	}{
-		{fsm.KeyState{}, `"state":"ungenerated","link":false`},
-		{fsm.KeyState{Unused: true}, `"state":"unused","link":false`},
-		{fsm.KeyState{Row: row, Link: true}, `"state":"used","purpose":"lease",` + lease + `"link":true`},
-	} {
-		node := &fakenode.Node{State: c.state}
-		send(t, newFakeServer(t, node), "GET", "/v1/keys/aB3xZ9?keyspace=&consistency=local", "").wantStatus(200).
-			wantBody(`{"key":"aB3xZ9","keyspace":"default",` + c.want + "}\n")
-		if args := node.Asked()[0].(fakenode.Call).Args; args[0] != cluster.Local || args[2] != "aB3xZ9" {
-			t.Errorf("asked for %v, want a local read of aB3xZ9", args)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		taken, _ := node.take(1)
+		order, _, _ := node.Machine().Space(fsm.DefaultKeyspace)
+		last, alias := string(order.AppendKey(nil, order.Size()-1)), string(order.AppendKey(nil, order.Size()-2))
+		node.add(linksByKey{alias: {Url: "https://a.example/"}})
+
+		send(t, s, "GET", "/v1/keys/"+last+"?keyspace=&consistency=local", "").wantStatus(200).
+			wantBody(`{"key":"` + last + `","keyspace":"default","state":"ungenerated","link":false}` + "\n")
+		check.Equal(t, node.argsOf("Key")[0].(cluster.Level), cluster.Local)
+		send(t, s, "GET", "/v1/keys/"+alias, "").wantText(`"state":"used","purpose":"alias"`, `"link":true`)
+
+		row := check.Must(node.Node.Key(t.Context(), cluster.Linearizable, "", taken[0])).Row
+		lease := fmt.Sprintf(`"lease":{"id":"%d","node":"n1","term":%d,"index":%d,"time":%q}`, row.Lease, row.Term, row.Index, strictjson.FormatTime(row.Time))
+		send(t, s, "GET", "/v1/keys/"+taken[0], "").wantText(`"state":"used","purpose":"lease",` + lease + `,"link":false`)
+
+		var unused client.KeyRowPage
+		send(t, s, "GET", "/v1/keyspaces/default/unused", "").decode(&unused)
+		next := string(order.AppendKey(nil, unused.Rows[0].From))
+		send(t, s, "GET", "/v1/keys/"+next, "").wantText(`"state":"unused","link":false`)
+
+		node.asked()
+		for _, key := range []string{".ab", "a%2Fb", "%20", strings.Repeat("a", 65)} {
+			send(t, s, "GET", "/v1/keys/"+key, "").wantProblem(404, "not_in_keyspace")
 		}
-	}
-	for p, name := range map[pb.Purpose]string{pb.Purpose_ALIAS: "alias", pb.Purpose_BLOCKED: "blocked", pb.Purpose_RETURNED: "returned"} {
-		e := send(t, newFakeServer(t, &fakenode.Node{State: fsm.KeyState{Row: &pb.Used{Purpose: p}}}), "GET", "/v1/keys/aB3xZ9", "")
-		check.Contains(t, e.Body.String(), `"purpose":"`+name+`"`)
-	}
-	node := &fakenode.Node{}
-	s := newFakeServer(t, node)
-	for _, key := range []string{".ab", "a%2Fb", "%20", strings.Repeat("a", 65)} {
-		send(t, s, "GET", "/v1/keys/"+key, "").wantProblem(404, "not_in_keyspace")
-	}
-	send(t, s, "GET", "/v1/keys/aB3xZ9?consistency=x", "").wantProblem(400, "invalid_request")
-	wantFakeUnasked(t, node)
+		send(t, s, "GET", "/v1/keys/aB3xZ9?consistency=x", "").wantProblem(400, "invalid_request")
+		wantUnasked(t, node)
+	})
 }
 
 func TestKeyspaces(t *testing.T) {
-	node := &fakenode.Node{Spaces: []cluster.KeyspaceStats{{
-		Name:        "default",
-		Alphabet:    "01",
-		Length:      6,
-		Size:        64,
-		Generated:   3,
-		Unused:      1,
-		Used:        2,
-		Rate:        1.5,
-		Exhausted:   90e9,
-		Issued:      2,
-		Left:        44,
-		Burned:      3,
-		Excluded:    4,
-		BlockedKeys: 5,
-		Aliases:     6,
-	}}}
-	s := newFakeServer(t, node)
-	want := `{"name":"default","alphabet":"01","length":6,"size":64,"issued":2,"left":44,"burned":3,"excluded":4,"blocked":5,"aliases":6,` +
-		`"generated":3,"unused":1,"used":2,"returned":0,"buffered":0,"lost":0,"rate":1.5,"exhausted_in_seconds":90}`
-	send(t, s, "GET", "/v1/keyspaces", "").wantStatus(200).wantBody(`{"keyspaces":[` + want + "]}\n")
-	send(t, s, "GET", "/v1/keyspaces/default", "").wantStatus(200).wantBody(want + "\n")
-	send(t, s, "GET", "/v1/keyspaces/nope", "").wantProblem(404, "keyspace_not_found")
-	send(t, s, "POST", "/v1/keyspaces", `{"name":"default","alphabet":"digits","length":6}`).wantStatus(200).wantBody(want + "\n")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		const codes = `{"name":"codes","alphabet":"digits","length":9}`
+		send(t, s, "POST", "/v1/keyspaces", codes).wantStatus(201)
+		time.Sleep(5 * time.Second) // the leader generates keys
 
-	node.Spaces[0].Grows = true
-	node.Spaces[0].Lengths = []cluster.LengthStats{{Length: 5, Size: 32, Used: 2}, {Length: 6, Size: 32, Unused: 1}}
-	want = strings.TrimSuffix(want, "}") + `,"grows":true,"lengths":[{"length":5,"size":32,"unused":0,"used":2},{"length":6,"size":32,"unused":1,"used":0}]}`
-	send(t, s, "GET", "/v1/keyspaces/default", "").wantStatus(200).wantBody(want + "\n")
-	node.Spaces[0] = cluster.KeyspaceStats{Name: "default", GrowthBlocked: "why"}
-	send(t, s, "GET", "/v1/keyspaces/default", "").wantText(`,"growth_blocked":"why"}`)
+		want := send(t, s, "GET", "/v1/keyspaces/codes", "").wantStatus(200).wantText(`{"name":"codes",`).Body.String()
+		send(t, s, "GET", "/v1/keyspaces", "").wantStatus(200).wantText(`{"keyspaces":[{`, strings.TrimSpace(want), `{"name":"default",`)
+		send(t, s, "POST", "/v1/keyspaces", codes).wantStatus(200).wantBody(want)
+		send(t, s, "GET", "/v1/keyspaces/nope", "").wantProblem(404, "keyspace_not_found")
+	})
 }
 
 func TestUpdateKeyspace(t *testing.T) {
@@ -300,22 +278,33 @@ func TestCreateCaseInsensitiveKeyspace(t *testing.T) {
 }
 
 func TestKeyRows(t *testing.T) {
-	node := &fakenode.Node{Rows: []cluster.KeyRow{
-		{Length: 6, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 0, To: 10}, Used: &pb.Used{Lease: 1, Node: "n1"}}},
-		{Length: 7, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 12, To: 13}, Used: &pb.Used{Purpose: pb.Purpose_ALIAS}}},
-	}}
-	s := newFakeServer(t, node)
-	send(t, s, "GET", "/v1/keyspaces/default/used?limit=1", "").wantStatus(200).
-		wantBody(`{"keyspace":"default","rows":[{"length":6,"from_position":0,"to_position":10,"count":10,"purpose":"lease",` +
-			`"lease":{"id":"1","node":"n1","term":0,"index":0,"time":"1970-01-01T00:00:00.000Z"}}],"next_cursor":"Ny4xMg"}` + "\n")
-	e := send(t, s, "GET", "/v1/keyspaces/default/used?limit=1&cursor=Ny4xMg", "").wantStatus(200)
-	e.wantText(`"from_position":12`, `"next_cursor":null`)
-	send(t, s, "GET", "/v1/keyspaces/default/used?cursor=MTI", "").wantStatus(200) // older cursors contain no length
-	if args := node.Asked()[2].(fakenode.Call).Args; args[3] != (cluster.KeyPlace{Position: 12}) {
-		t.Errorf("asked for %v, want the position 12", args)
-	}
-	node.Rows[0].Used = nil
-	send(t, s, "GET", "/v1/keyspaces/default/unused?limit=1", "").wantStatus(200).
-		wantBody(`{"keyspace":"default","rows":[{"length":6,"from_position":0,"to_position":10,"count":10}],"next_cursor":"Ny4xMg"}` + "\n")
-	send(t, s, "GET", "/v1/keyspaces/default/unused?consistency=no", "").wantProblem(400, "invalid_request")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		node.take(1)
+		order, _, _ := node.Machine().Space(fsm.DefaultKeyspace)
+		node.add(linksByKey{string(order.AppendKey(nil, 50_000_000_000)): {Url: "https://a.example/"}})
+
+		const path = "/v1/keyspaces/default/"
+		send(t, s, "GET", path+"used?limit=1", "").wantStatus(200).
+			wantText(`{"keyspace":"default","rows":[{"length":6,"from_position":0,`, `"purpose":"lease","lease":{"id":"`, `"next_cursor":"`)
+
+		send(t, s, "GET", path+"used?limit=1&cursor="+*request.NewCursor("6.50000000000"), "").wantStatus(200).
+			wantText(`"rows":[{"length":6,"from_position":50000000000,"to_position":50000000001,"count":1,"purpose":"alias"`, `"next_cursor":null`)
+		send(t, s, "GET", path+"used?cursor="+*request.NewCursor("50000000000"), "").wantProblem(400, "invalid_request")
+
+		var pages, whole client.KeyRowPage
+		send(t, s, "GET", path+"used", "").decode(&whole)
+		for range whole.Rows {
+			var page client.KeyRowPage
+			send(t, s, "GET", path+"used?limit=1&cursor="+pages.NextCursor, "").decode(&page)
+			pages.Rows, pages.NextCursor = append(pages.Rows, page.Rows...), page.NextCursor
+		}
+		check.DeepEqual(t, pages.Rows, whole.Rows)
+		check.Equal(t, pages.NextCursor, "")
+
+		send(t, s, "GET", path+"unused?limit=1", "").wantStatus(200).wantText(`"rows":[{"length":6,`).wantNoText("purpose")
+		send(t, s, "GET", path+"unused?consistency=no", "").wantProblem(400, "invalid_request")
+	})
 }

@@ -38,12 +38,13 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				release, busy := make(chan struct{}), sync.WaitGroup{}
-				library := newFakeLibrary(request.MaxPage + 1)
-				slow := func(context.Context, string) { <-release }
-				if library.Hook = slow; name == "lists" {
-					library.Hook = nil
+				var node *testNode
+				if name == "lists" {
+					node = newLibrary(t, request.MaxPage+1)
+				} else {
+					node = hookedNode(t, func(context.Context, string) { <-release })
 				}
-				s := serverOf(t, library)
+				s := serverOf(t, node)
 				s.capacity.bytesSending.Add(maxBytesSending) // so that an unread list keeps its slot
 				request := func(from, timeout string, w writerFunc) int {
 					r := httptest.NewRequest(row.method, row.path, strings.NewReader(row.body))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -14,37 +13,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 const bulkPath = "/v1/links/bulk/delete"
-
-// bulkNode lists the stored links. It ignores the tag, like an outdated index.
-type bulkNode struct{ *fakenode.Node }
-
-func (n bulkNode) List(_ context.Context, _ cluster.Level, q fsm.ListQuery) (page fsm.List, err error) {
-	for _, key := range slices.Sorted(maps.Keys(n.Stored)) {
-		if key > q.After && strings.Contains(key, strings.Join(q.Texts, "")) {
-			if page.Links = append(page.Links, fsm.KeyedLink{Key: key, Link: n.Stored[key]}); len(page.Links) == q.Limit {
-				page.Next = key
-				break
-			}
-		}
-	}
-	return page, nil
-}
-
-func fakeBulkServer(t *testing.T, links map[string]*pb.Link) (*Server, *fakenode.Node) {
-	node := &fakenode.Node{
-		Name:   "n1",
-		Stored: links,
-		Roles:  map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE},
-	}
-	return serverWith(t, Config{Service: bulkNode{node}, Auth: true}), node
-}
 
 // bulkServer returns a server whose node has links to any target, and a token of the admin root and
 // of the writer ann.
@@ -137,39 +111,54 @@ func TestBulkDeleteRefusesDoubtfulFilters(t *testing.T) {
 // A step ends after its time or at an error, and its cursor skips no link. It never says that nothing happened
 // if something did.
 func TestBulkDeleteInSteps(t *testing.T) {
-	t.Skip("has yet to move from the fake node to a real one")
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range 2500 {
 			links[fmt.Sprint(i)] = &pb.Link{}
 		}
-		s, node := fakeBulkServer(t, links)
-		healthy := 0 // calls until the node fails
-		node.Hook = func(context.Context, string) {
-			time.Sleep(300 * time.Microsecond)
-			if node.Err, healthy = nil, healthy-1; healthy < 0 {
-				node.Err = cluster.ErrNoLeader
+		s, node, as := bulkServer(t, links)
+		healthy := 0 // log entries until the node fails
+		node.hook = func(_ context.Context, method string) {
+			if healthy == 0 {
+				node.err = cluster.ErrNoLeader
+			} else if method == "ChangeLinks" {
+				time.Sleep(bulkEntry * 300 * time.Microsecond)
+				healthy--
 			}
 		}
-		step := func(cursor string, calls int) exchange {
-			healthy = calls
-			return send(t, s, "POST", bulkPath, `{"all":true,"cursor":"`+cursor+`"}`, "X-Api-Key: root")
+		step := func(cursor string, entries int) exchange {
+			healthy, node.err = entries, nil
+			return send(t, s, "POST", bulkPath, `{"all":true,"cursor":"`+cursor+`"}`, as["root"])
 		}
+
 		step("", 0).wantProblem(503, "no_leader")
-		step("", 3).wantProblem(504, "outcome_unknown")
-		failed := step("", bulkEntry+3).bulkStep()
+		failed := step("", 1).bulkStep()
+		check.Equal(t, failed.Count, bulkEntry)
+
 		long := step(failed.NextCursor, 9999).bulkStep()
+		check.NotEqual(t, long.NextCursor, "")
+
+		// The node deletes only the first links of an entry.
+		partial := guardedServer(t, partialNode{node, 3})
+		send(t, partial, "POST", bulkPath, `{"all":true,"cursor":"`+long.NextCursor+`"}`, as["root"]).wantProblem(504, "outcome_unknown")
+
 		last := step(long.NextCursor, 9999).bulkStep()
-		if failed.Count != bulkEntry+3 ||
-			long.NextCursor == "" ||
-			last.NextCursor != "" ||
-			3+failed.Count+long.Count+last.Count != 2500 ||
-			len(links) > 0 {
-			t.Errorf("got the steps %+v, %+v and %+v, and %d links are left; want %d links in the first, 2497 in all, a cursor from the second, and none left",
-				failed, long, last, len(links), bulkEntry+3)
-		}
+		check.Equal(t, last.NextCursor, "")
+		check.Equal(t, failed.Count+long.Count+3+last.Count, 2500)
+		check.Equal(t, node.counts().Links, 0)
 	})
+}
+
+// partialNode loses its leader after some changes of a call.
+type partialNode struct {
+	*testNode
+	changes int
+}
+
+func (n partialNode) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	refused := slices.Repeat([]cluster.Outcome{{Err: cluster.ErrNoLeader}}, len(changes)-n.changes)
+	return append(n.Node.ChangeLinks(ctx, changes[:n.changes]), refused...)
 }
 
 // Entries end in the middle of pages. Each link still counts once.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -145,5 +146,25 @@ func TestRetarget(t *testing.T) {
 		got := strings.Join([]string{l[0].URL, l[1].URL, l[1].Rules[0].URL, l[1].Rules[0].Device, l[3].URL}, " ")
 		check.Equal(t, got, "https://target.example/en/a https://target.example.org/a https://target.example/en/r ios https://theirs.example/")
 		n.send("POST", "/v1/links/bulk/retarget", `{"from":"https://target.example","to":"`+base+`"}`).wantProblem(400, "invalid_url", "itself")
+	})
+}
+
+func TestSetRetention(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		const path = "/v1/cluster/retention"
+		node := newNode(t)
+		s := newServer(t, node)
+		set := func(text string) exchange { return send(t, s, "PUT", path, `{"keep_expired":"`+text+`"}`) }
+
+		for _, wrong := range []string{"29d", "30d1h", "40000d", "never", ""} {
+			set(wrong).wantProblem(400, "invalid_request", "30d")
+		}
+		wantUnasked(t, node)
+		for typed, want := range map[string]string{"30d": "30d", "744h": "31d", "52w": "364d", "forever": "forever"} {
+			set(typed).wantBody(`{"keep_expired":"` + want + `"}` + "\n")
+		}
+		node.err = fsm.ErrLinksDue
+		set("30d").wantProblem(409, "links_due", "repeat with force")
 	})
 }

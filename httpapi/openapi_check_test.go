@@ -19,8 +19,9 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
+	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -33,13 +34,13 @@ type specification struct {
 
 // servedDocument is the document as clients read it.
 var servedDocument = sync.OnceValues(func() ([]byte, error) {
-	s, err := New(Config{Service: &fakenode.Node{}, Version: "test", Open: true})
+	s, err := New(Config{Service: new(cluster.Node), Version: "test"})
 	if err != nil {
 		return nil, err
 	}
 	w := httptest.NewRecorder()
-	s.ServeHTTP(w, httptest.NewRequest("GET", "/openapi.json", nil))
-	return w.Body.Bytes(), nil
+	err = s.openAPI(context.Background(), echo.New().NewContext(httptest.NewRequest("GET", "/openapi.json", nil), w))
+	return w.Body.Bytes(), err
 })
 
 var theSpecification = sync.OnceValues(func() (*specification, error) {
@@ -262,8 +263,8 @@ var fuzzing = sync.OnceValue(func() bool {
 	return f != nil && f.Value.String() != ""
 })
 
-// wantSpecified checks a test's exchange against the document. It ignores problem codes, because fake nodes
-// fail in ways that real ones do not.
+// wantSpecified checks a test's exchange against the document. It ignores problem codes, because tests make
+// nodes fail in ways that they otherwise do not.
 func (e exchange) wantSpecified(r *http.Request, body string) {
 	e.t.Helper()
 	if _, bench := e.t.(*testing.B); bench || fuzzing() || len(body)+e.Body.Len() > 1<<16 {

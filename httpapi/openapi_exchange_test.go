@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 
@@ -17,9 +20,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // operation is an operation of the document, with the request from its examples.
@@ -44,7 +47,7 @@ func operations(t *testing.T) (all []operation) {
 				o.contentType = slices.Sorted(maps.Keys(op.RequestBody.Value.Content))[0]
 				switch example := op.RequestBody.Value.Content[o.contentType].Example.(type) {
 				case nil:
-					o.body = "bytes"
+					o.body = exampleBackup
 				case string:
 					o.body = example
 				default:
@@ -75,47 +78,39 @@ func (o operation) codes() map[string]bool {
 	return codes
 }
 
-// exchanger sends requests to test servers and checks each exchange against the document.
+// exchanger sends the requests of one operation to a node, and checks each exchange against the document.
 type exchanger struct {
-	t    *testing.T
-	seen map[string]map[string]bool // per operation: the codes seen, and "2xx" for a status below 400
-
-	// Building a server takes longer than an exchange, so each operation has one without limits.
-	servers map[string]*Server
-	service *fakenode.WithDomains // of all servers; it has the node of the latest exchange
+	*stockedNode
+	t       *testing.T
+	s       *Server         // without limits
+	seen    map[string]bool // the codes of the responses, and "2xx" for a status below 400
+	authErr error           // if set, no token can be checked
 }
 
-func newExchanger(t *testing.T) exchanger {
-	return exchanger{t, map[string]map[string]bool{}, map[string]*Server{}, &fakenode.WithDomains{}}
+func newExchanger(t *testing.T, o operation) *exchanger {
+	x := &exchanger{stockedNode: newStockedNode(t), t: t, seen: map[string]bool{}}
+	x.s = x.serverFor(o, 0, MaxRate)
+	return x
 }
 
-func (x exchanger) send(o operation, node *fakenode.Node, headers ...string) exchange {
-	x.t.Helper()
-	if x.servers[o.OperationID] == nil {
-		x.servers[o.OperationID] = x.server(o, node, 0, MaxRate)
-	} else {
-		x.use(o, node)
+func (x *exchanger) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
+	if x.authErr != nil {
+		return fsm.Bearer{}, x.authErr
 	}
-	return x.sendTo(x.servers[o.OperationID], o, headers...)
+	return x.Node.Authenticate(ctx, token)
 }
 
-// use makes a node answer the following requests.
-func (x exchanger) use(o operation, node *fakenode.Node) {
-	if strings.Contains(o.path, "{key}") {
-		node.Stored["go-doc"] = &pb.Link{Url: "https://go.dev/", Redirect: 307}
-		node.Stored["locked"] = &pb.Link{Url: "https://go.dev/", PasswordHash: "unknown"}
-		node.Stored["once"] = &pb.Link{Url: "https://go.dev/", MaxVisits: 1}
+func (x *exchanger) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
+	if x.authErr != nil {
+		return fsm.Bearer{}, x.authErr
 	}
-	node.Replace(5) // earlier changes can no longer be watched
-	node.Name, node.Roles = "n1", map[string]pb.Role{"r": pb.Role_READ, "a": pb.Role_ADMIN}
-	x.service.Node = node
+	return x.Node.AuthenticateChange(ctx, token)
 }
 
-func (x exchanger) server(o operation, node *fakenode.Node, rate, guesses float64) *Server {
+func (x *exchanger) serverFor(o operation, rate, guesses float64) *Server {
 	x.t.Helper()
-	x.use(o, node)
-	s := serverWith(x.t, Config{
-		Service:      x.service,
+	s := x.server(x.t, Config{
+		Service:      x,
 		Auth:         true,
 		RateLimit:    rate,
 		MissLimit:    rate,
@@ -126,13 +121,26 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate, guesses float6
 	return s
 }
 
-func (x exchanger) sendTo(s *Server, o operation, headers ...string) exchange {
+func (x *exchanger) send(o operation, headers ...string) exchange {
 	x.t.Helper()
+	return x.sendTo(x.s, o, headers...)
+}
+
+// sendAs sends a request with a new token.
+func (x *exchanger) sendAs(terms *pb.CreateToken, o operation) exchange {
+	x.t.Helper()
+	token, _ := x.addToken(terms)
+	return x.send(o, "X-Api-Key: "+token)
+}
+
+func (x *exchanger) sendTo(s *Server, o operation, headers ...string) exchange {
+	x.t.Helper()
+	o.target, o.body = x.fill(o.target), x.fill(o.body)
 	r := httptest.NewRequest(o.method, o.target, strings.NewReader(o.body))
 	if o.body == slowBody {
 		r.Body = io.NopCloser(iotest.ErrReader(os.ErrDeadlineExceeded))
 	}
-	r.Header.Set("X-Api-Key", "a")
+	r.Header.Set("X-Api-Key", x.ann)
 	if o.contentType != "" {
 		r.Header.Set("Content-Type", o.contentType)
 	}
@@ -145,10 +153,7 @@ func (x exchanger) sendTo(s *Server, o operation, headers ...string) exchange {
 		json.Unmarshal(e.Body.Bytes(), &p)
 		code = p.Code
 	}
-	if x.seen[o.OperationID] == nil {
-		x.seen[o.OperationID] = map[string]bool{}
-	}
-	x.seen[o.OperationID][code] = true
+	x.seen[code] = true
 	return e
 }
 
@@ -185,7 +190,7 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"getKeyspace", "keyspace_not_found", "/v1/keyspaces/nope", "", ""},
 	{"unusedKeys", "invalid_request", "/v1/keyspaces/default/unused?cursor=!", "", ""},
 	{"watchLinks", "invalid_request", "/v1/watch?after=soon", "", ""},
-	{"watchLinks", "watch_gone", "/v1/watch", "", "Last-Event-ID: 4-1"},
+	{"watchLinks", "watch_gone", "/v1/watch", "", "Last-Event-ID: 999999-1"},
 	{"joinNode", "invalid_request", "", `{"id":"n4"}`, ""},
 	{"removeNode", "node_not_found", "/v1/cluster/nodes/a%20b", "", ""},
 	{"removeNode", "invalid_request", "/v1/cluster/nodes/n4?force=1", "", ""},
@@ -206,6 +211,8 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"shlinkUpdate", "invalid_url", "", `{"longUrl":""}`, ""},
 	{"shlinkDelete", "link_not_found", "/rest/v3/short-urls/nope", "", ""},
 	{"shlinkRules", "link_not_found", "/rest/v3/short-urls/nope/redirect-rules", "", ""},
+	{"shlinkTagStats", "not_supported", "/rest/v3/tags/stats?page=2", "", ""},
+	{"askCertificate", "domain_not_found", "/v1/tls/ask?domain=nope.example", "", ""},
 	{"shlinkTags", "not_supported", "/rest/v3/tags?page=2", "", ""},
 	{"redirect", "link_not_found", "/nope", "", ""},
 	{"redirect", "prefetch_refused", "/once", "", "Sec-Purpose: prefetch"},
@@ -240,150 +247,204 @@ var badInput = []struct{ operation, code, target, body, header string }{
 // Sends the examples of each operation and invalid requests. Requests and responses must match the document:
 // status, headers, members and code.
 func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
-	t.Skip("has yet to move from the fake node to a real one")
 	if testing.Short() {
 		t.Skip("long, and has nothing to race with")
 	}
-	x := newExchanger(t)
-	all, tooLarge := operations(t), strings.Repeat(" ", maxReturnBody+1)
-	// These need a provider or a session, see signin_test.go.
-	all = slices.DeleteFunc(all, func(o operation) bool {
-		return o.OperationID == "startSignIn" || strings.HasPrefix(o.path, "/v1/sessions")
-	})
-	for _, o := range all {
-		e := x.send(o, stockedFake(noFault), "Accept: text/html,*/*")
-		if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {
-			t.Errorf("%s: the example is answered %d: %s", o.OperationID, e.Code, e.Body)
-		}
-		x.send(o, func() *fakenode.Node {
-			n := stockedFake(noFault)
-			n.Endless = true
-			return n
-		}())
-		if etag := e.Header().Get("ETag"); etag != "" {
-			x.send(o, stockedFake(noFault), "If-None-Match: "+etag).wantStatus(304)
-		}
-		x.send(o, stockedFake(noFault), "X-Kgs-Timeout: soon")
-		if o.Operation.Parameters.GetByInAndName("header", "Idempotency-Key") != nil {
-			node := stockedFake(noFault)
-			s := x.server(o, node, 0, MaxRate)
-			x.sendTo(s, o, "Idempotency-Key: k")
-			x.sendTo(s, o, "Idempotency-Key: k")
-			x.send(o, stockedFake(noFault), "Idempotency-Key: \x01")
-		}
-		if o.codes()["body_too_slow"] {
-			slow := o
-			slow.body = slowBody
-			x.send(slow, stockedFake(noFault)).wantStatus(408)
-		}
-		if o.codes()["unsupported_media_type"] {
-			x.send(o, stockedFake(noFault), "Content-Type: text/csv")
-			large := o
-			large.body = tooLarge
-			x.send(large, stockedFake(noFault))
-		}
-		if len(*o.Security) > 0 {
-			x.send(o, stockedFake(noFault), "X-Api-Key: nobody's").wantStatus(401)
-			x.send(o, stockedFake(noFault), "X-Api-Key: r")
-		}
-		if o.codes()["wrong_domain"] {
-			other, node := o, stockedFake(noFault)
-			if node.Domain = "own.example"; o.Parameters.GetByInAndName("query", "domain") != nil {
-				other.target += "?domain=default"
-			} else if o.path == "/v1/keys" {
-				other.body = `{"label":"codes"}`
-			}
-			x.send(other, node).wantStatus(403)
-		}
-		if o.codes()["wrong_keyspace"] {
-			other, node := o, stockedFake(noFault)
-			if node.TokenSpace = "own"; o.path == "/v1/keys" {
-				other.body = `{"keyspace":"default"}`
-			} else if o.path == "/v1/keys/{key}" {
-				other.target += "?keyspace=default"
-			}
-			x.send(other, node).wantProblem(403, "wrong_keyspace")
-		}
-		if o.codes()["forbidden"] && strings.HasPrefix(o.path, "/v1/keys") {
-			node := stockedFake(noFault)
-			node.Checkout = true
-			x.send(o, node).wantProblem(403, "forbidden")
-		}
-		if o.codes()["too_many_guesses"] {
-			guess, s := o, x.server(o, stockedFake(noFault), 0, MinRate)
-			guess.body = strings.Replace(o.body, "V-7QK2M9XD4TC", fakenode.NotIssued, 1)
-			x.sendTo(s, guess)
-			x.sendTo(s, o).wantProblem(429, "too_many_guesses")
-		}
-		if o.codes()["cross_origin"] {
-			x.sendTo(serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}}), o, "Sec-Fetch-Site: cross-site").wantStatus(403)
-		}
-		limited := o
-		if strings.HasPrefix(o.path, "/{key}") {
-			limited.target = strings.Replace(o.target, "go-doc", "nope", 1)
-		}
-		s := x.server(o, stockedFake(noFault), MinRate, MinRate)
-		for range 2 {
-			x.sendTo(s, limited)
-		}
-		tried := map[string]bool{}
-		for _, row := range nodeErrors {
-			code := row.code
-			form := fmt.Sprintf("%s %T", code, row.err)
-			if tried[form] { // another error with the same response
-				continue
-			}
-			tried[form] = true
-			if code == "timeout" && !o.codes()["timeout"] {
-				code = "outcome_unknown" // for a change
-			}
-			if o.codes()[code] {
-				node, unknowing := stockedFake(noFault), stockedFake(noFault)
-				node.Err, unknowing.AuthErr = row.err, row.err
-				x.send(o, node)
-				x.send(o, unknowing)
-			}
+	t.Parallel()
+
+	all := operations(t)
+	for _, row := range badInput {
+		if !slices.ContainsFunc(all, func(o operation) bool { return o.OperationID == row.operation }) {
+			t.Errorf("no operation %s", row.operation)
 		}
 	}
-	for _, row := range badInput {
-		at := slices.IndexFunc(all, func(o operation) bool { return o.OperationID == row.operation })
-		if at < 0 {
-			t.Errorf("no operation %s", row.operation)
+
+	for _, o := range all {
+		// These need a provider or a session, see signin_test.go.
+		if o.OperationID == "startSignIn" || strings.HasPrefix(o.path, "/v1/sessions") {
 			continue
 		}
-		o := all[at]
-		if row.target != "" {
-			o.target = row.target
-		}
-		if row.body != "" {
-			o.body = row.body
-		}
-		if e := x.send(o, stockedFake(noFault), row.header); !strings.Contains(e.Body.String(), `"code":"`+row.code+`"`) {
-			t.Errorf("%s %s: want %s, got %s", o.method, o.target, row.code, e.Body)
+		t.Run(o.OperationID, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				// The refusals come first, because they leave the node as the example needs it.
+				o := o.fitted()
+				x := newExchanger(t, o)
+				x.tryBadInput(o)
+				x.tryNodeErrors(o)
+				x.tryExample(o)
+				x.tryBadForms(o)
+				x.tryWeakTokens(o)
+				x.tryLimits(o)
+
+				for code := range o.codes() {
+					if !x.seen[code] {
+						t.Errorf("openapi.yaml: %s is said to answer %s, which nothing here makes it do: add a bad input", o.OperationID, code)
+					}
+				}
+			})
+		})
+	}
+}
+
+// fitted returns the operation with an example that a stockedNode accepts. The examples tell one story, so some
+// create what others read, and all paths name the same key space.
+func (o operation) fitted() operation {
+	switch o.OperationID {
+	case "addDomain", "createKeyspace", "createLink":
+		o.body = strings.NewReplacer("go.example.com", "new.example", "vouchers", "new", "V-", "N-", "go-doc", "new").Replace(o.body)
+	case "listCodes", "listLabels", "listRedemptions", "listTakes", "updateTake":
+		o.target = strings.Replace(o.target, "/default/", "/vouchers/", 1)
+	}
+	return o
+}
+
+func (x *exchanger) tryBadInput(o operation) {
+	for _, row := range badInput {
+		if row.operation == o.OperationID {
+			bad := o
+			bad.target = cmp.Or(row.target, o.target)
+			bad.body = cmp.Or(row.body, o.body)
+			x.send(bad, row.header).wantText(`"code":"` + row.code + `"`)
 		}
 	}
-	for _, o := range all {
-		for code := range o.codes() {
-			if !x.seen[o.OperationID][code] {
-				t.Errorf("openapi.yaml: %s is said to answer %s, which nothing here makes it do: add a bad input", o.OperationID, code)
-			}
+}
+
+// tryNodeErrors makes the node fail with each error whose code the operation lists.
+func (x *exchanger) tryNodeErrors(o operation) {
+	// The node is asked only about a name that the server does not know.
+	o.target = strings.Replace(o.target, "?domain=go.example.com", "?domain=nope.example", 1)
+
+	tried := map[string]bool{}
+	for _, row := range nodeErrors {
+		code := row.code
+		form := fmt.Sprintf("%s %T", code, row.err)
+		if tried[form] { // another error with the same response
+			continue
 		}
+		tried[form] = true
+
+		if code == "timeout" && !o.codes()["timeout"] {
+			code = "outcome_unknown" // for a change
+		}
+		if o.codes()[code] {
+			x.err = row.err
+			x.send(o)
+			x.authErr = row.err
+			x.send(o)
+			x.err, x.authErr = nil, nil
+		}
+	}
+}
+
+func (x *exchanger) tryExample(o operation) {
+	headers := []string{"Accept: text/html,*/*"}
+	hasKey := o.Parameters.GetByInAndName("header", "Idempotency-Key") != nil
+	if hasKey && !o.codes()["idempotency_unsupported"] {
+		headers = append(headers, "Idempotency-Key: k")
+	}
+
+	e := x.send(o, headers...)
+	if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {
+		x.t.Errorf("the example is answered %d: %s", e.Code, e.Body)
+	}
+	if etag := e.Header().Get("ETag"); etag != "" {
+		x.send(o, "If-None-Match: "+etag).wantStatus(304)
+	}
+	if hasKey {
+		x.send(o, headers...)
+		x.send(o, "Idempotency-Key: \x01")
+	}
+}
+
+// tryBadForms sends the example with invalid headers and bodies.
+func (x *exchanger) tryBadForms(o operation) {
+	x.send(o, "X-Kgs-Timeout: soon")
+	if o.codes()["body_too_slow"] {
+		slow := o
+		slow.body = slowBody
+		x.send(slow).wantStatus(408)
+	}
+	if o.codes()["unsupported_media_type"] {
+		x.send(o, "Content-Type: text/csv")
+		large := o
+		large.body = tooLargeBody()
+		x.send(large)
+	}
+	if o.codes()["cross_origin"] {
+		x.sendTo(x.server(x.t, Config{}), o, "Sec-Fetch-Site: cross-site").wantStatus(403)
+	}
+}
+
+var tooLargeBody = sync.OnceValue(func() string { return strings.Repeat(" ", maxReturnBody+1) })
+
+// tryWeakTokens sends the example with tokens that may not allow it.
+func (x *exchanger) tryWeakTokens(o operation) {
+	if len(*o.Security) > 0 {
+		x.send(o, "X-Api-Key: nobody's").wantStatus(401)
+		x.sendAs(&pb.CreateToken{Role: pb.Role_READ}, o)
+	}
+
+	if o.codes()["wrong_domain"] {
+		other := o
+		if o.Parameters.GetByInAndName("query", "domain") != nil {
+			other.target += "?domain=default"
+		} else if o.path == "/v1/keys" {
+			other.body = `{"label":"codes"}`
+		}
+		_, made := x.Node.PutDomain(x.t.Context(), &pb.PutDomain{Name: "own.example", Create: true}, nil)
+		check.NoError(x.t, made.Err)
+		x.sendAs(&pb.CreateToken{Role: pb.Role_EDITOR, Domain: "own.example"}, other).wantStatus(403)
+	}
+
+	if o.codes()["wrong_keyspace"] {
+		other := o
+		if o.path == "/v1/keys" {
+			other.body = `{"keyspace":"default"}`
+		} else if o.path == "/v1/keys/{key}" {
+			other.target += "?keyspace=default"
+		}
+		x.sendAs(&pb.CreateToken{Role: pb.Role_KEYS, Keyspace: "picky"}, other).wantProblem(403, "wrong_keyspace")
+	}
+
+	if o.codes()["forbidden"] && strings.HasPrefix(o.path, "/v1/keys") {
+		o.target = strings.Replace(o.target, "/keyspaces/default", "/keyspaces/vouchers", 1)
+		x.sendAs(&pb.CreateToken{Role: pb.Role_KEYS, Keyspace: "vouchers", Checkout: true}, o).wantProblem(403, "forbidden")
+	}
+}
+
+// tryLimits exceeds the rate limits.
+func (x *exchanger) tryLimits(o operation) {
+	if o.codes()["too_many_guesses"] {
+		guess, s := o, x.serverFor(o, 0, MinRate)
+		guess.body = strings.Replace(o.body, exampleCode, x.notIssued, 1)
+		x.sendTo(s, guess)
+		x.sendTo(s, guess).wantProblem(429, "too_many_guesses")
+	}
+
+	if strings.HasPrefix(o.path, "/{key}") {
+		o.target = strings.Replace(o.target, "go-doc", "nope", 1)
+	}
+	s := x.serverFor(o, MinRate, MinRate)
+	for range 2 {
+		x.sendTo(s, o)
 	}
 }
 
 // If a link expired more than fsm.ExpiredKept ago, only its key is left. Every lookup can return this error.
 func TestOpenAPIHasLinksThatExpiredLongAgo(t *testing.T) {
-	x := newExchanger(t)
-	looks := 0
-	for _, o := range operations(t) {
-		if o.method == http.MethodGet && o.codes()["link_not_found"] {
-			looks++
-			node := stockedFake(noFault)
-			node.Err = fsm.ErrLinkExpired
-			x.send(o, node)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		x := newExchanger(t, operation{})
+		x.err = fsm.ErrLinkExpired
+		looks := 0
+		for _, o := range operations(t) {
+			if o.method == http.MethodGet && o.codes()["link_not_found"] {
+				looks++
+				x.send(o)
+			}
 		}
-	}
-	if looks < 7 {
-		t.Errorf("%d operations look at a link, want at least 7", looks)
-	}
+		if looks < 7 {
+			t.Errorf("%d operations look at a link, want at least 7", looks)
+		}
+	})
 }

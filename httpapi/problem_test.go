@@ -23,12 +23,7 @@ import (
 )
 
 // nodeErrors contains error values of the node by name, with the resulting problem.
-var nodeErrors = []struct {
-	name   string
-	err    error
-	status int
-	code   string
-}{
+var nodeErrors = []nodeError{
 	{"fsm.ErrCodeMistyped", fsm.ErrCodeMistyped, 400, "code_mistyped"},
 	{"fsm.ErrCodeNotIssued", fsm.ErrCodeNotIssued, 404, "code_not_issued"},
 	{"fsm.ErrCodeRedeemed", fsm.ErrCodeRedeemed, 409, "code_redeemed"},
@@ -255,4 +250,11 @@ func TestAnAnswerThatNobodyTakesIsNoError(t *testing.T) {
 			}
 		}
 	})
+}
+
+type nodeError struct {
+	name   string
+	err    error
+	status int
+	code   string
 }

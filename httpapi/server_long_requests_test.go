@@ -10,14 +10,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -108,60 +105,49 @@ func TestARestoreTakesAsLongAsItNeeds(t *testing.T) {
 	})
 }
 
-// A real node that idles for an hour costs seconds of CPU time, so the quiet watches use a fake.
-
 // A watch continues while its client reads it, even if nothing happens.
 func TestAQuietWatchGoesOn(t *testing.T) {
 	t.Parallel()
-	overBoth(t, func(*testing.T) Service { return newQuietFake() }, func(t *testing.T, client *http.Client) {
+	overBoth(t, func(t *testing.T) Service { return newQuietNode(t) }, func(t *testing.T, client *http.Client) {
 		response, err := client.Get("https://example.com/v1/watch")
 		check.NoError(t, err)
 		defer response.Body.Close()
-		for start := time.Now(); time.Since(start) < time.Hour; {
+		for start := time.Now(); time.Since(start) < 15*time.Minute; {
 			if _, err := response.Body.Read(make([]byte, 1000)); err != nil {
-				t.Fatalf("the stream ended after %s with %v, want it to last an hour", time.Since(start), err)
+				t.Fatalf("the stream ended after %s with %v, want it to last 15 minutes", time.Since(start), err)
 			}
 		}
 	})
 }
 
-// quietFake is a fake node on which nothing happens. If it is guarded, it requires a token, and
-// every token has its role.
-type quietFake struct {
-	fakenode.Node
-	guarded bool
-	role    atomic.Int32
-}
+// newQuietNode starts a node that costs little CPU time while it idles.
+func newQuietNode(t *testing.T) *testNode { return startNode(t, 5*time.Second) }
 
-func newQuietFake() *quietFake { return &quietFake{Node: fakenode.Node{Name: "n1"}} }
+// guardedNode requires tokens, whatever the settings of its server.
+type guardedNode struct{ *testNode }
 
-func (n *quietFake) TokensRequired(context.Context, bool) (bool, error) { return n.guarded, nil }
-
-func (n *quietFake) Authenticate(context.Context, string) (fsm.Bearer, error) {
-	return fsm.Bearer{Role: pb.Role(n.role.Load())}, nil
-}
+func (guardedNode) TokensRequired(context.Context, bool) (bool, error) { return true, nil }
 
 // A watch whose token is revoked after quiet minutes ends like a complete response.
 func TestAQuietWatchEndsWithItsToken(t *testing.T) {
 	t.Parallel()
-	var node *quietFake
-	start := func(*testing.T) Service {
-		node = newQuietFake()
-		node.guarded = true
-		return node
+	var node *testNode
+	start := func(t *testing.T) Service {
+		node = newQuietNode(t)
+		return guardedNode{node}
 	}
 	overBoth(t, start, func(t *testing.T, client *http.Client) {
 		for _, path := range []string{"/v1/watch", "/v1/cluster/watch"} {
-			node.role.Store(int32(pb.Role_READ))
+			token, id := node.addToken(&pb.CreateToken{Role: pb.Role_READ})
 			request, err := http.NewRequest("GET", "https://example.com"+path, nil)
 			check.NoError(t, err)
-			request.Header.Set("X-Api-Key", "good")
+			request.Header.Set("X-Api-Key", token)
 			response, err := client.Do(request)
 			check.NoError(t, err)
 			check.Equal(t, response.StatusCode, 200)
 			defer response.Body.Close()
 			began := time.Now()
-			time.AfterFunc(5*time.Minute, func() { node.role.Store(int32(pb.Role_NO_ROLE)) })
+			time.AfterFunc(5*time.Minute, func() { node.Node.RevokeToken(t.Context(), id, nil) })
 			_, err = io.Copy(io.Discard, response.Body)
 			if lived := time.Since(began); err != nil || lived < 5*time.Minute || lived > 6*time.Minute {
 				t.Errorf("%s ends after %v with the error %v, want a clean end after 5 to 6 minutes", path, lived, err)

@@ -3,20 +3,18 @@ package httpapi
 import (
 	"bufio"
 	"context"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
@@ -28,17 +26,20 @@ type change struct {
 	status     int // expected status
 	key        int // status with an Idempotency-Key, if different
 	replayed   bool
-	gone       int // status of a repeated request, if different
+	// natural means that the node knows a repeated request without an Idempotency-Key, whoever sends it.
+	natural bool
+	gone    int // status of a repeated request, if different
 }
 
 // batchLines makes a batch larger than request.MaxBody. At request.BodyRate, and with the grace period, such a body
 // may take longer than slowly.
 const batchLines = 600
 
-// changes returns all changes by route.
+// changes returns all changes by route. They succeed on a stockedNode.
 func changes() map[string]change {
 	link, shlink := `{"url":"https://a.example/"}`, `{"longUrl":"https://a.example/"}`
-	receipt := base64.RawURLEncoding.EncodeToString([]byte(fakenode.Receipt))
+	code := `{"keyspace":"vouchers","code":"` + exampleCode + `"`
+	webhook := "/v1/webhooks/" + exampleWebhook
 	return map[string]change{
 		"POST /rest/v3/short-urls/:key/redirect-rules": {
 			path:     "/rest/v3/short-urls/abc/redirect-rules",
@@ -55,6 +56,7 @@ func changes() map[string]change {
 		"POST /v1/domains": {
 			path:     "/v1/domains",
 			body:     `{"name":"new.example"}`,
+			gone:     409,
 			status:   201,
 			replayed: true,
 		},
@@ -64,35 +66,38 @@ func changes() map[string]change {
 			status:   200,
 			replayed: true,
 		},
-		"DELETE /v1/domains/:name": {path: "/v1/domains/go.example.com", status: 204, replayed: true},
+		"DELETE /v1/domains/:name": {path: "/v1/domains/go.example.com", status: 204, replayed: true, gone: 404},
 		"PATCH /rest/v3/domains/redirects": {
 			path:   "/rest/v3/domains/redirects",
 			body:   `{"domain":"go.example.com","baseUrlRedirect":null}`,
 			status: 200,
 		},
 
-		"POST /v1/codes/verify": {path: "/v1/codes/verify", body: `{"keyspace":"v","code":"c"}`, status: 200},
+		"POST /v1/codes/verify": {path: "/v1/codes/verify", body: code + `}`, status: 200},
 		"POST /v1/codes/redeem": {
 			path:     "/v1/codes/redeem",
-			body:     `{"keyspace":"v","code":"c","reference":"r"}`,
+			body:     code + `,"reference":"r"}`,
+			natural:  true,
 			status:   200,
 			replayed: true,
 		},
 		"POST /v1/codes/undo": {
 			path:     "/v1/codes/undo",
-			body:     `{"keyspace":"v","code":"c","reference":"r"}`,
+			body:     code + `,"reference":"r"}`,
+			natural:  true,
 			status:   200,
 			replayed: true,
 		},
 		"POST /v1/codes/revoke": {
 			path:     "/v1/codes/revoke",
-			body:     `{"keyspace":"v","take":"1"}`,
+			body:     `{"keyspace":"vouchers","take":"` + exampleTake + `"}`,
+			natural:  true,
 			status:   200,
 			replayed: true,
 		},
 
 		"PATCH /v1/keyspaces/:name/takes/:id": {
-			path:     "/v1/keyspaces/v/takes/1",
+			path:     "/v1/keyspaces/vouchers/takes/" + exampleTake,
 			body:     `{"ttl":"1h"}`,
 			status:   200,
 			replayed: true,
@@ -107,7 +112,8 @@ func changes() map[string]change {
 		},
 		"POST /v1/keys/return": {
 			path:     "/v1/keys/return",
-			body:     `{"receipt":"` + receipt + `","keys":["k00000"]}`,
+			body:     `{"receipt":"` + exampleReceipt + `","keys":["` + exampleKey + `"]}`,
+			gone:     409,
 			status:   200,
 			replayed: true,
 		},
@@ -124,6 +130,7 @@ func changes() map[string]change {
 		"POST /v1/keyspaces": {
 			path:     "/v1/keyspaces",
 			body:     `{"name":"codes","alphabet":"0123456789","length":8}`,
+			gone:     200,
 			status:   201,
 			replayed: true,
 		},
@@ -154,6 +161,7 @@ func changes() map[string]change {
 		"PUT /rest/v3/tags": {
 			path:   "/rest/v3/tags",
 			body:   `{"oldName":"t","newName":"u"}`,
+			gone:   404,
 			status: 204,
 		},
 		"DELETE /rest/v3/tags": {path: "/rest/v3/tags?tags[]=t", status: 204},
@@ -167,29 +175,29 @@ func changes() map[string]change {
 		"POST /v1/cluster/transfer":          {path: "/v1/cluster/transfer", body: `{"to":"n2"}`, status: 200},
 		"PUT /v1/cluster/clock": {
 			path:   "/v1/cluster/clock",
-			body:   `{"time":"2026-11-24T21:14:17Z"}`,
+			body:   `{"time":"` + exampleTime + `"}`,
 			status: 200,
 		},
 		"PUT /v1/cluster/snapshot": {
 			path:     "/v1/cluster/snapshot",
-			body:     "the backup",
+			body:     exampleBackup,
 			status:   200,
 			replayed: true,
 		},
-		"DELETE /v1/cluster/restores/:id": {path: "/v1/cluster/restores/" + fakenode.RestoreID, status: 204},
+		"DELETE /v1/cluster/restores/:id": {path: "/v1/cluster/restores/" + exampleRestore, status: 204},
 		"POST /v1/tokens":                 {path: "/v1/tokens", body: `{"role":"read"}`, status: 201, key: 400},
-		"DELETE /v1/tokens/:id":           {path: "/v1/tokens/" + fakenode.TokenID, status: 204, replayed: true},
+		"DELETE /v1/tokens/:id":           {path: "/v1/tokens/" + exampleToken, status: 204, replayed: true, gone: 404},
 		"POST /v1/webhooks":               {path: "/v1/webhooks", body: link, status: 201, replayed: true},
-		"PATCH /v1/webhooks/:id":          {path: "/v1/webhooks/w", body: link, status: 200, replayed: true},
-		"DELETE /v1/webhooks/:id":         {path: "/v1/webhooks/w", status: 204, replayed: true},
-		"POST /v1/webhooks/:id/test":      {path: "/v1/webhooks/" + fakenode.WebhookID + "/test", status: 200},
+		"PATCH /v1/webhooks/:id":          {path: webhook, body: link, status: 200, replayed: true},
+		"DELETE /v1/webhooks/:id":         {path: webhook, status: 204, replayed: true, gone: 404},
+		"POST /v1/webhooks/:id/test":      {path: webhook + "/test", status: 200},
 		"POST /v1/webhooks/:id/rotate": {
-			path:     "/v1/webhooks/w/rotate",
+			path:     webhook + "/rotate",
 			body:     `{"overlap":"1h"}`,
 			status:   200,
 			replayed: true,
 		},
-		"DELETE /v1/webhooks/:id/backlog": {path: "/v1/webhooks/w/backlog", status: 200, replayed: true},
+		"DELETE /v1/webhooks/:id/backlog": {path: webhook + "/backlog", status: 200, replayed: true},
 		"POST /rest/v3/short-urls":        {path: "/rest/v3/short-urls", body: shlink, status: 200, replayed: true},
 		"PATCH /rest/v3/short-urls/:key": {
 			path:     "/rest/v3/short-urls/abc",
@@ -204,7 +212,6 @@ func changes() map[string]change {
 // A change is made if its body arrives slowly, and is not made if its body is cut off. A client that gets a
 // response knows the outcome, and one that gets none can repeat the request.
 func TestTheAnswerIsWhatHappened(t *testing.T) {
-	t.Skip("has yet to move from the fake node to a real one")
 	t.Parallel()
 	table := changes()
 	for i, r := range allRoutes(t) {
@@ -218,7 +225,9 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 		route := r.Method + " " + r.Path
 		change, ok := table[route]
 		if !ok {
-			send(t, newFakeServer(t, &fakenode.Node{}), r.Method, r.Path, "").wantProblem(501, "not_supported")
+			check.Bubble(t, func(t *testing.T) {
+				send(t, newServer(t, newNode(t)), r.Method, r.Path, "").wantProblem(501, "not_supported")
+			})
 			continue
 		}
 		if testing.Short() && len(change.body) > request.MaxBody { // slow to decode
@@ -237,42 +246,28 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 const slowly = 8 * time.Second
 
 func (c change) try(t *testing.T, method, header string) {
-	asked := 0
-	node := &fakenode.Node{
-		Name:       "n1",
-		Idempotent: true,
-		Stored:     map[string]*pb.Link{"abc": {Url: "https://b.example/"}},
-		Spaces:     []cluster.KeyspaceStats{{Name: "vouchers"}},
-	}
-	node.Hook = func(ctx context.Context, call string) {
-		if call == "Visits" ||
-			call == "Link" ||
-			call == "List" ||
-			call == "FindLinks" ||
-			call == "Status" ||
-			call == "Keyspace" && c.path == "/v1/cluster/transfer" {
+	node := newStockedNode(t)
+	c.path, c.body = node.fill(c.path), node.fill(c.body)
+
+	var calls atomic.Int32 // by the latest request
+	node.hook = func(ctx context.Context, call string) {
+		if ctx.Value(http.ServerContextKey) == nil { // the server's own work
 			return
 		}
-		if call == "Webhooks" && method == http.MethodPatch { // a new URL is compared with the old one
-			return
-		}
-		if call == "Keyspaces" && c.path == "/v1/keyspaces" { // a new key space may stop the growth of others
-			return
-		}
-		asked++
-		if deadline, bounded := ctx.Deadline(); bounded && time.Until(deadline) < defaultTimeout {
+		deadline, bounded := ctx.Deadline()
+		if calls.Add(1) == 1 && bounded && time.Until(deadline) < defaultTimeout {
 			t.Errorf("%s has %s left, want %s", call, time.Until(deadline), defaultTimeout)
 		}
 	}
-	node.Name = "n1"
-	dial := serveInMemory(t, serverWith(t, Config{Service: fakenode.WithDomains{Node: node}, BaseURL: base}))
+	dial := serveInMemory(t, node.server(t, Config{BaseURL: base}))
+
 	status, key := c.status, header != ""
 	if key && c.key != 0 {
 		status = c.key
 	}
-	made := 0 // according to the responses
 	whole := func(pause time.Duration, want int, replayed bool) {
 		t.Helper()
+		calls.Store(0)
 		conn := dial()
 		defer conn.Close()
 		var sent sync.WaitGroup
@@ -284,11 +279,8 @@ func (c change) try(t *testing.T, method, header string) {
 		if err != nil || response.StatusCode != want || (response.Header.Get("Idempotent-Replay") != "") != replayed {
 			t.Fatalf("%v, %s, replayed %q, want %d, %t: %.300s", err, response.Status, response.Header.Get("Idempotent-Replay"), want, replayed, body)
 		}
-		if want != 400 {
-			made++
-		}
-		if asked != made {
-			t.Errorf("the node was asked %d times, the answers say %d", asked, made)
+		if asked := calls.Load() > 0; asked == (want == 400) {
+			t.Errorf("the node got %d calls for a request with the status %d", calls.Load(), want)
 		}
 	}
 	for _, part := range []int{0, 1, len(c.body) / 2, len(c.body) - 1} {
@@ -299,24 +291,24 @@ func (c change) try(t *testing.T, method, header string) {
 		c.write(conn, method, header, part, slowly/4)
 		conn.Close()
 		time.Sleep(slowly)
-		if asked > 0 {
+		if c.path == snapshotPath { // a backup is streamed, so the node is called before its body has arrived
+			check.Equal(t, len(check.Must(node.Node.Restores(t.Context(), cluster.Local))), 1)
+		} else if calls.Load() > 0 {
 			t.Fatalf("the node was asked after %d of %d bytes", part, len(c.body))
 		}
 	}
 	whole(slowly, status, false)
-	if c.gone != 0 && !key {
+	replayed := key && c.replayed || c.natural
+	if c.gone != 0 && !replayed {
 		status = c.gone
 	}
-	whole(0, status, key && c.replayed)
+	whole(0, status, replayed)
 	conn := dial() // the response is lost
 	c.write(conn, method, header, len(c.body), 0)
 	synctest.Wait() // expensive work would not start for a client that has left
 	conn.Close()
 	time.Sleep(slowly)
-	if status != 400 {
-		made++
-	}
-	whole(slowly, status, key && c.replayed)
+	whole(slowly, status, replayed)
 }
 
 // write sends the header and a number of bytes of the body, spread over a period.

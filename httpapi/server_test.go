@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -159,68 +158,93 @@ func TestMetrics(t *testing.T) {
 	})
 }
 
+// reportingNode reports a given status.
+type reportingNode struct {
+	agreeableNode
+	status cluster.Status
+}
+
+func (n reportingNode) Status(context.Context) (cluster.Status, error) { return n.status, nil }
+
 func TestCluster(t *testing.T) {
-	node := &fakenode.Node{Stat: cluster.Status{
-		ClusterID: "c",
-		Leader:    "n2",
-		Term:      4,
-		Applied:   9,
-		Chain:     0xab,
-		Nodes: []cluster.NodeStatus{
-			{
-				ID:          "n1",
-				Role:        cluster.RoleFollower,
-				HTTP:        "http://h:1",
-				Cluster:     "h:2",
-				Healthy:     true,
-				Applied:     9,
-				LastContact: 1500 * time.Microsecond,
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := reportingNode{agreeableNode{newNode(t)}, cluster.Status{
+			ClusterID: "c",
+			Leader:    "n2",
+			Term:      4,
+			Applied:   9,
+			Chain:     0xab,
+			Nodes: []cluster.NodeStatus{
+				{
+					ID:          "n1",
+					Role:        cluster.RoleFollower,
+					HTTP:        "http://h:1",
+					Cluster:     "h:2",
+					Healthy:     true,
+					Applied:     9,
+					LastContact: 1500 * time.Microsecond,
+				},
 			},
-		},
-	}}
-	node.Spaces = []cluster.KeyspaceStats{{Name: "default"}} // a transfer reads it to catch up
-	s := newFakeServer(t, node)
-	send(t, s, "GET", "/v1/cluster", "").wantStatus(200).wantBody(`{"cluster_id":"c","leader":"n2","term":4,"nodes":[{"id":"n1","role":"follower",` +
-		`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true,` +
-		`"warnings":[],"warnings_incomplete":true}` + "\n")
-	node.Asked()
-	send(t, s, "POST", "/v1/cluster/nodes", `{"id":"n4","disk_id":"d","http":"http://h:3","cluster":"h:4","non_voter":true}`).wantStatus(200)
-	want := cluster.JoinRequest{ID: "n4", DiskID: "d", HTTP: "http://h:3", Cluster: "h:4", NonVoter: true}
-	if got := node.Asked()[0].(fakenode.Call).Args[0]; got != want {
-		t.Errorf("asked for %+v, want %+v", got, want)
-	}
-	for query, force := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
-		send(t, s, "DELETE", "/v1/cluster/nodes/n4"+query, "").wantStatus(204).wantBody("")
-		if got := node.Asked()[0].(fakenode.Call).Args[1]; got != force {
-			t.Errorf("%q asks with force %v, want %v", query, got, force)
+		}}
+		s := newServer(t, node)
+		send(t, s, "GET", "/v1/cluster", "").wantStatus(200).wantBody(`{"cluster_id":"c","leader":"n2","term":4,"nodes":[{"id":"n1","role":"follower",` +
+			`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true,` +
+			`"warnings":[],"warnings_incomplete":true}` + "\n")
+		send(t, s, "POST", "/v1/cluster/nodes", `{"id":"n4","disk_id":"d","http":"http://h:3","cluster":"h:4","non_voter":true}`).wantStatus(200)
+		want := cluster.JoinRequest{ID: "n4", DiskID: "d", HTTP: "http://h:3", Cluster: "h:4", NonVoter: true}
+		if got := node.argsOf("Join")[0]; got != want {
+			t.Errorf("asked for %+v, want %+v", got, want)
 		}
-	}
-	send(t, s, "POST", "/v1/cluster/transfer", "").wantStatus(200).wantBody(`{"leader":"n2"}` + "\n")
-	send(t, s, "POST", "/v1/cluster/transfer", `{"to":"n3"}`).wantStatus(200).wantBody(`{"leader":"n2"}` + "\n") // n3 has lost the election
-	node.Err = cluster.ErrRefused
-	send(t, s, "DELETE", "/v1/cluster/nodes/n4", "").wantProblem(409, "refused")
+		for query, force := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
+			send(t, s, "DELETE", "/v1/cluster/nodes/n4"+query, "").wantStatus(204).wantBody("")
+			if got := node.argsOf("Remove")[1]; got != force {
+				t.Errorf("%q asks with force %v, want %v", query, got, force)
+			}
+		}
+		send(t, s, "POST", "/v1/cluster/transfer", "").wantStatus(200).wantBody(`{"leader":"n2"}` + "\n")
+		send(t, s, "POST", "/v1/cluster/transfer", `{"to":"n3"}`).wantStatus(200).wantBody(`{"leader":"n2"}` + "\n") // n3 has lost the election
+		node.err = cluster.ErrRefused
+		send(t, s, "DELETE", "/v1/cluster/nodes/n4", "").wantProblem(409, "refused")
+	})
 }
 
 func TestClock(t *testing.T) {
-	now := time.Date(2026, 11, 24, 21, 14, 17, 0, time.UTC)
-	node := &fakenode.Node{
-		Stat: cluster.Status{Clock: cluster.Clock{Cluster: now.Add(time.Hour), Nodes: now}, Nodes: []cluster.NodeStatus{{
-			ID:         "n1",
-			Role:       cluster.RoleLeader,
-			ClockAhead: -time.Second,
-		}}},
-	}
-	s := newFakeServer(t, node)
-	status := send(t, s, "GET", "/v1/cluster", "").wantStatus(200).Body.String()
-	for _, want := range []string{`"clock":{"cluster":"2026-11-24T22:14:17.000Z","nodes":"2026-11-24T21:14:17.000Z"}`, `"clock_ahead_ms":-1000`} {
-		if !strings.Contains(status, want) {
-			t.Errorf("no %s in %s", want, status)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		now := time.Date(2026, 11, 24, 21, 14, 17, 0, time.UTC)
+		node := reportingNode{
+			agreeableNode: agreeableNode{newNode(t)},
+			status: cluster.Status{Clock: cluster.Clock{Cluster: now.Add(time.Hour), Nodes: now}, Nodes: []cluster.NodeStatus{{
+				ID:         "n1",
+				Role:       cluster.RoleLeader,
+				ClockAhead: -time.Second,
+			}}},
 		}
+		s := newServer(t, node)
+		status := send(t, s, "GET", "/v1/cluster", "").wantStatus(200).Body.String()
+		for _, want := range []string{`"clock":{"cluster":"2026-11-24T22:14:17.000Z","nodes":"2026-11-24T21:14:17.000Z"}`, `"clock_ahead_ms":-1000`} {
+			if !strings.Contains(status, want) {
+				t.Errorf("no %s in %s", want, status)
+			}
+		}
+
+		s = newServer(t, steppingNode{node.testNode})
+		send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z"}`).wantStatus(200).wantBody(`{"changed":5,"next_cursor":"Yg"}` + "\n")
+		send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z","cursor":"Yg"}`).wantStatus(200).wantBody(`{"changed":2,"next_cursor":null}` + "\n")
+		if got := node.argsOf("SetClock"); !got[0].(time.Time).Equal(now) || got[1] != "b" {
+			t.Errorf("asked for %v, want %v and b", got, now)
+		}
+	})
+}
+
+// steppingNode needs two calls to set the clock, like a node with millions of links.
+type steppingNode struct{ *testNode }
+
+func (n steppingNode) SetClock(ctx context.Context, now time.Time, from string) (cluster.ClockSet, error) {
+	set := cluster.ClockSet{Changed: 5, Next: "b", Index: 20}
+	if from != "" {
+		set = cluster.ClockSet{Changed: 2, Index: 21}
 	}
-	node.Asked()
-	send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z"}`).wantStatus(200).wantBody(`{"changed":5,"next_cursor":"Yg"}` + "\n")
-	send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z","cursor":"Yg"}`).wantStatus(200).wantBody(`{"changed":2,"next_cursor":null}` + "\n")
-	if got := node.Asked()[1].(fakenode.Call).Args; !got[0].(time.Time).Equal(now) || got[1] != "b" {
-		t.Errorf("asked for %v, want %v and b", got, now)
-	}
+	return set, n.enter(ctx, "SetClock", now, from)
 }

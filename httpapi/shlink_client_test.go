@@ -126,62 +126,68 @@ func TestPHPSDK(t *testing.T) {
 
 // Shlink's PHP SDK reads pages until currentPage is pagesCount.
 func TestPHPSDKReadsLists(t *testing.T) {
-	read := func(target, list string) (items int) {
-		t.Helper()
-		s := serverOf(t, newFakeLibrary(45))
-		for page := 1; page < 10; page++ {
-			var answer map[string]shlinkPage[any]
-			e := ask(t, s, "GET", fmt.Sprintf("%s&page=%d", target, page), "").wantStatus(200)
-			if err := json.Unmarshal(e.Body.Bytes(), &answer); err != nil {
-				t.Fatal(err)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		long, short := serverOf(t, newLibrary(t, 45)), serverOf(t, newLibrary(t, 15))
+		read := func(target, list string) (items int) {
+			t.Helper()
+			s := long
+			for page := 1; page < 10; page++ {
+				var answer map[string]shlinkPage[any]
+				e := ask(t, s, "GET", fmt.Sprintf("%s&page=%d", target, page), "").wantStatus(200)
+				if err := json.Unmarshal(e.Body.Bytes(), &answer); err != nil {
+					t.Fatal(err)
+				}
+				items += len(answer[list].Data)
+				if at := answer[list].Pagination; at.CurrentPage != page || at.CurrentPage == at.PagesCount {
+					return items
+				}
+				if page == 1 && strings.HasSuffix(target, "=shorter") { // the caller deletes what it reads
+					s = short
+				}
 			}
-			items += len(answer[list].Data)
-			if at := answer[list].Pagination; at.CurrentPage != page || at.CurrentPage == at.PagesCount {
-				return items
-			}
-			if page == 1 && strings.HasSuffix(target, "=shorter") { // the caller deletes what it reads
-				s = serverOf(t, newFakeLibrary(15))
+			t.Errorf("%s never ends", target)
+			return items
+		}
+		for target, want := range map[string]int{
+			"short-urls?itemsPerPage=20": 45,
+			"short-urls?startDate=1999-01-01T00%3A00%3A00%2B00%3A00&tags%5B0%5D=Even&tags%5B1%5D=three&tagsMode=all&itemsPerPage=20":         8,
+			"short-urls?tags%5B0%5D=Even&tags%5B1%5D=three&tagsMode=any&orderBy=dateCreated-DESC&itemsPerPage=20":                            30,
+			"short-urls?excludeTags%5B0%5D=Even&excludeTagsMode=any&excludeMaxVisitsReached=true&excludePastValidUntil=true&itemsPerPage=20": 21,
+			"short-urls?searchTerm=nothing&itemsPerPage=20":                                                                                  0,
+			"tags/stats?itemsPerPage=30":                          3,
+			"tags/stats?orderBy=visitsCount-DESC&itemsPerPage=-1": 3,
+			"tags/stats?searchTerm=nothing&itemsPerPage=30":       0,
+			"short-urls?itemsPerPage=20&why=shorter":              20,
+		} {
+			list, _, _ := strings.Cut(target, "?")
+			list = map[string]string{"short-urls": "shortUrls", "tags/stats": "tags"}[list]
+			if got := read("/rest/v3/"+target, list); got != want {
+				t.Errorf("%s: %d items, want %d", target, got, want)
 			}
 		}
-		t.Errorf("%s never ends", target)
-		return items
-	}
-	for target, want := range map[string]int{
-		"short-urls?itemsPerPage=20": 45,
-		"short-urls?startDate=2026-01-01T00%3A00%3A00%2B00%3A00&tags%5B0%5D=Even&tags%5B1%5D=three&tagsMode=all&itemsPerPage=20":         8,
-		"short-urls?tags%5B0%5D=Even&tags%5B1%5D=three&tagsMode=any&orderBy=dateCreated-DESC&itemsPerPage=20":                            30,
-		"short-urls?excludeTags%5B0%5D=Even&excludeTagsMode=any&excludeMaxVisitsReached=true&excludePastValidUntil=true&itemsPerPage=20": 21,
-		"short-urls?searchTerm=nothing&itemsPerPage=20":                                                                                  0,
-		"tags/stats?itemsPerPage=30":                          3,
-		"tags/stats?orderBy=visitsCount-DESC&itemsPerPage=-1": 3,
-		"tags/stats?searchTerm=nothing&itemsPerPage=30":       0,
-		"short-urls?itemsPerPage=20&why=shorter":              20,
-	} {
-		list, _, _ := strings.Cut(target, "?")
-		list = map[string]string{"short-urls": "shortUrls", "tags/stats": "tags"}[list]
-		if got := read("/rest/v3/"+target, list); got != want {
-			t.Errorf("%s: %d items, want %d", target, got, want)
-		}
-	}
+	})
 }
 
 // Queries of earlier clients, and of people who write them by hand.
 func TestShlinkQueries(t *testing.T) {
-	t.Skip("has yet to move from the fake node to a real one")
-	s := serverOf(t, newFakeLibrary(13))
-	for query, want := range map[string]string{
-		"orderBy[dateCreated]=ASC&orderBy[longUrl]=DESC&orderBy[shortCode]=DESC&itemsPerPage=2": "12,11 1/7 13",
-		"orderBy[dateCreated]=ASC&itemsPerPage=2":                                               "12,11 1/7 13",
-		"orderBy=visitsCount-DESC&itemsPerPage=2&unknown=1&page=":                               "9,8 1/7 13",
-		"tags[0]=Even&tags[1]=&tags[10]=three&tagsMode=all":                                     "0,6,12 1/1 3",
-		"tags[]=&itemsPerPage=1":                                                                "0 1/13 13",
-		"startDate=2026-03-04&endDate=2026-03-04T05:06:05+00:00&excludePastValidUntil=0":        "2,3,4,5,6,7,8,9,10,11 1/2 11",
-		"startDate=2026-03-04T05:06:05Z&excludeMaxVisitsReached=1&domain=EXAMPLE.com&tagsMode=": "0,1,2 1/1 3",
-	} {
-		if got := ask(t, s, "GET", "/rest/v3/short-urls?"+query, "").list(); got != want {
-			t.Errorf("%s: %s, want %s", query, got, want)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := serverOf(t, visitedLibrary(t, 13))
+		for query, want := range map[string]string{
+			"orderBy[dateCreated]=ASC&orderBy[longUrl]=DESC&orderBy[shortCode]=DESC&itemsPerPage=2": "12,11 1/7 13",
+			"orderBy[dateCreated]=ASC&itemsPerPage=2":                                               "12,11 1/7 13",
+			"orderBy=visitsCount-DESC&itemsPerPage=2&unknown=1&page=":                               "9,8 1/7 13",
+			"tags[0]=Even&tags[1]=&tags[10]=three&tagsMode=all":                                     "0,6,12 1/1 3",
+			"tags[]=&itemsPerPage=1":                                                                "0 1/13 13",
+			"startDate=1999-03-04&endDate=1999-03-04T05:06:05+00:00&excludePastValidUntil=0":        "2,3,4,5,6,7,8,9,10,11 1/2 11",
+			"startDate=1999-03-04T05:06:05Z&excludeMaxVisitsReached=1&domain=EXAMPLE.com&tagsMode=": "0,1,2 1/1 3",
+		} {
+			if got := ask(t, s, "GET", "/rest/v3/short-urls?"+query, "").list(); got != want {
+				t.Errorf("%s: %s, want %s", query, got, want)
+			}
 		}
-	}
+	})
 }
 
 // Bodies of other clients: mobile apps, earlier versions of the web client, forms and scripts.
@@ -262,19 +268,22 @@ func TestShlinkPaths(t *testing.T) {
 
 // Web clients before version 3.8 show visitsCount, which Shlink 4 no longer has.
 func TestShlinkVisitsCount(t *testing.T) {
-	s := serverOf(t, newFakeLibrary(13))
-	for path, want := range map[string]string{
-		"short-urls?page=1":   `"hasRedirectRules":false,"visitsCount":10}`,
-		"short-urls":          `"hasRedirectRules":false,"visitsCount":10}`,
-		"visits":              `"visitsCount":560,"orphanVisitsCount":9}`,
-		"tags/stats":          `"bots":4},"visitsCount":60}`,
-		"tags?withStats=true": `"data":["Even","rare","three"],"stats":[{"tag":"Even","shortUrlsCount":7,"visitsSummary":{"total":240,"nonBots":204,"bots":36},"visitsCount":240},`,
-	} {
-		if e := ask(t, s, "GET", "/rest/v2/"+path, "").wantStatus(200); !strings.Contains(e.Body.String(), want) {
-			t.Errorf("%s lacks %s: %s", path, want, e.Body)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := serverOf(t, visitedLibrary(t, 13))
+		for path, want := range map[string]string{
+			"short-urls?page=1":   `"hasRedirectRules":false,"visitsCount":10}`,
+			"short-urls":          `"hasRedirectRules":false,"visitsCount":10}`,
+			"visits":              `"visitsCount":560,"orphanVisitsCount":9}`,
+			"tags/stats":          `"bots":4},"visitsCount":60}`,
+			"tags?withStats=true": `"data":["Even","rare","three"],"stats":[{"tag":"Even","shortUrlsCount":7,"visitsSummary":{"total":240,"nonBots":204,"bots":36},"visitsCount":240},`,
+		} {
+			if e := ask(t, s, "GET", "/rest/v2/"+path, "").wantStatus(200); !strings.Contains(e.Body.String(), want) {
+				t.Errorf("%s lacks %s: %s", path, want, e.Body)
+			}
+			ask(t, s, "GET", "//rest/v3/"+path, "").wantStatus(200).wantNoText("visitsCount")
 		}
-		ask(t, s, "GET", "//rest/v3/"+path, "").wantStatus(200).wantNoText("visitsCount")
-	}
+	})
 }
 
 func TestShlinkInOneStep(t *testing.T) {

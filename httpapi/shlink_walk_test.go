@@ -3,30 +3,48 @@ package httpapi
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A page needs only as many steps as its position requires, and requests that would need too many are
 // refused.
 func TestListsWalkBoundedly(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs 102,000 links")
+	}
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := newLargeFakeLibrary()
+		node := newLibrary(t, shlinkWalk+2_000)
 		s := serverOf(t, node)
-		for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
-			if testing.Short() && calls > 100 {
-				continue
-			}
-			node.calls.Store(0)
-			send(t, s, "GET", "/rest/v3/short-urls?"+query, "")
-			if int(node.calls.Load()) != calls {
-				t.Errorf("%q: %d calls, want %d", query, node.calls.Load(), calls)
+		wantLists(t, s, map[string]string{
+			"page=1000":                  "9990,9991,9992,9993,9994,9995,9996,9997,9998,9999 1000/10200 102000",
+			"tags[]=Even&itemsPerPage=2": "0,2 1/10000 20000", // the maximum number of links counted
+		})
+
+		for _, row := range []struct {
+			query         string
+			status, steps int
+		}{
+			{"", 200, 1},
+			{"page=100", 200, 2},
+			{"page=1000", 200, 11},
+			{"tags[]=Even", 200, 22},
+			{"itemsPerPage=10001", 501, 11},
+			{"orderBy=title", 501, 101},
+			{"searchTerm=https&orderBy=title", 501, 101},
+			{"startDate=2100-01-01T00:00:00Z", 501, 101},
+		} {
+			node.asked()
+			listShortURLs(t, s, row.query).wantStatus(row.status)
+			steps := slices.DeleteFunc(node.asked(), func(c call) bool { return c.method != "List" })
+			if len(steps) != row.steps {
+				t.Errorf("%q: %d steps, want %d", row.query, len(steps), row.steps)
 			}
 		}
 	})
@@ -46,8 +64,9 @@ func (w writerFunc) Write(p []byte) (int, error) {
 func TestSlowClientsKeepNoWalk(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
+		node := newLibrary(t, 3_000)
 		for unread, slots := range map[int64]int{0: 0, maxBytesSending: 1} {
-			s := serverOf(t, newFakeLibrary(3_000))
+			s := serverOf(t, node)
 			s.capacity.bytesSending.Add(unread)
 
 			w := &slow{httptest.NewRecorder(), make(chan time.Time, 2)}
@@ -63,6 +82,3 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 		}
 	})
 }
-
-// A library has no sums of visits, so the server walks over its links.
-func (l *library) CountsHours() error { return cluster.ErrUpgrade }

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -33,24 +31,27 @@ func TestTimesAtTheEnds(t *testing.T) {
 
 // Earlier versions stored such times because they did not convert them to UTC.
 func TestStoredTimesCanBeRead(t *testing.T) {
-	end := time.Date(10000, 1, 1, 4, 59, 59, 0, time.UTC).UnixMilli()
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {
-		Url:       "https://a.example/",
-		NotBefore: -18_000_000,
-		ExpiresAt: end,
-	}}}
-	s := newFakeServer(t, node)
-	var link struct {
-		From time.Time `json:"not_before"`
-		To   time.Time `json:"expires_at"`
-	}
-	if err := json.Unmarshal(send(t, s, "GET", "/v1/links/abc", "").wantStatus(200).Body.Bytes(), &link); err != nil {
-		t.Fatal(err)
-	}
-	if link.From.Year() != 1970 || link.To.Year() != 9999 {
-		t.Errorf("got %v, want the years 1970 and 9999", link)
-	}
-	send(t, s, "GET", "/abc", "").wantStatus(302)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		end := time.Date(10000, 1, 1, 4, 59, 59, 0, time.UTC).UnixMilli()
+		node := nodeWith(t, linksByKey{"abc": {
+			Url:       "https://a.example/",
+			NotBefore: -18_000_000,
+			ExpiresAt: end,
+		}})
+		s := newServer(t, node)
+		var link struct {
+			From time.Time `json:"not_before"`
+			To   time.Time `json:"expires_at"`
+		}
+		if err := json.Unmarshal(send(t, s, "GET", "/v1/links/abc", "").wantStatus(200).Body.Bytes(), &link); err != nil {
+			t.Fatal(err)
+		}
+		if link.From.Year() != 1970 || link.To.Year() != 9999 {
+			t.Errorf("got %v, want the years 1970 and 9999", link)
+		}
+		send(t, s, "GET", "/abc", "").wantStatus(302)
+	})
 }
 
 // Every route accepts days in a duration, and a date for a time.

@@ -9,9 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -90,16 +88,18 @@ func TestVisitsAreText(t *testing.T) {
 	})
 }
 
-// Another implementation of Service has no place for visits that it does not accept at the end.
+// A node that has stopped can neither count visits nor keep them for its next start.
 func TestVisitsThatCannotBeKept(t *testing.T) {
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
-	s := newFakeServer(t, node)
-	send(t, s, "GET", "/abc", "", firefox).wantStatus(302)
-	node.Err = cluster.ErrNoLeader
-	s.visits.Finish(t.Context())
-	if got := counterValue(t, s.metrics.VisitsLost); got != 1 {
-		t.Errorf("%v lost, want 1", got)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}})
+		s := newServer(t, node)
+		send(t, s, "GET", "/abc", "", firefox).wantStatus(302)
+
+		check.NoError(t, node.Close())
+		s.visits.Finish(t.Context())
+		check.Equal(t, counterValue(t, s.metrics.VisitsLost), 1)
+	})
 }
 
 func counterValue(t *testing.T, c prometheus.Counter) float64 {

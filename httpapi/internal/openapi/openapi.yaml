@@ -1608,7 +1608,7 @@ paths:
         `nonOrphanVisits` counts the visits of all existing short URLs. `orphanVisits` counts requests for
         short codes without a link.
       parameters: [Consistency]
-      x-codes: [not_supported, index_building]
+      x-codes: [index_building]
       responses:
         '200':
           description: The counts.

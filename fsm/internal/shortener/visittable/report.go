@@ -181,12 +181,3 @@ func (r *reporter) place(start, end int64, count uint64) {
 		r.report.Approximate += count
 	}
 }
-
-// Of returns the report of visits that have no timeline.
-func (span Range) Of(v *pb.Visits) Report {
-	row := &pb.Visits{}
-	if v != nil {
-		Merge(row, v)
-	}
-	return newReporter(span).finish(row)
-}

@@ -66,14 +66,7 @@ func parseRowCursor(encoded string) (cluster.KeyPlace, error) {
 		return cluster.KeyPlace{}, err
 	}
 
-	// A cursor from an older release has only a position. Length 0 makes the page start at the
-	// shortest keys.
-	lengthText, positionText, hasLength := strings.Cut(cursor, ".")
-	if !hasLength {
-		lengthText = "0"
-		positionText = cursor
-	}
-
+	lengthText, positionText, _ := strings.Cut(cursor, ".")
 	length, err := strconv.ParseUint(lengthText, 10, 8)
 	if err != nil {
 		return cluster.KeyPlace{}, request.ErrCursor

@@ -5,8 +5,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -31,7 +31,7 @@ func TestAppendLink(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			own, err := site.New(fakenode.WithDomains{}, site.Config{})
+			own, err := site.New(noDomains{}, site.Config{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -50,3 +50,7 @@ func TestAppendLink(t *testing.T) {
 		})
 	}
 }
+
+type noDomains struct{}
+
+func (noDomains) DomainSet() *fsm.DomainSet { return nil }

@@ -165,11 +165,11 @@ func isRanked(next string) bool {
 	return order != fsm.ByKey && order <= fsm.ByPeople && request.IsLinkID(next[head:])
 }
 
-// maxEmptyPages bounds how many empty pages of the service one request reads.
+// maxEmptyPages bounds how many empty pages of the node one request reads.
 const maxEmptyPages = 10
 
 // findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages.
-// If few links match, the service may return empty pages before the last one. Index and total
+// If few links match, the node may return empty pages before the last one. Index and total
 // are those of the first.
 func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	list, err := h.Node.List(ctx, level, q)

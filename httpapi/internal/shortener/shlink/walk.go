@@ -109,7 +109,7 @@ func (w *walk) fill(s *stream, list lister) (err error) {
 		w.left -= len(s.links)
 		if len(s.query.Texts) > 0 && !s.done {
 			w.searches--
-		} else if !s.done { // the service has passed deleted links instead
+		} else if !s.done { // the node has passed deleted links instead
 			w.left -= s.query.Limit - len(s.links)
 		}
 	}
