@@ -25,6 +25,9 @@ func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeRe
 	if err := n.CatchUp(ctx, level); err != nil {
 		return nil, err
 	}
+	if n.machine.Uninitialized() {
+		return nil, ErrNotInitialized
+	}
 	return n.machine.Codes(space)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
@@ -46,6 +47,9 @@ type Config struct {
 	// InitialCluster maps the id of each initial node to its host:port, and is the same on all of
 	// them. If their cluster exists already, the node joins it.
 	InitialCluster map[string]string
+	// AutoInit lets a new cluster serve without [Node.Init]. It is only for temporary data: after the loss of
+	// its data, such a cluster issues the same keys again. It must be the same on all initial nodes.
+	AutoInit bool
 	// Join lists the host:port of members of a running cluster.
 	Join []string
 	// NonVoter makes a node that joins stay a read replica.
@@ -370,4 +374,9 @@ func (c Config) initialCluster() string {
 	}
 	slices.Sort(pairs)
 	return strings.Join(pairs, ",")
+}
+
+// foundingTerms returns the text on which all initial nodes must agree.
+func (c Config) foundingTerms() string {
+	return lifecycle.FoundingTerms(c.initialCluster(), c.AutoInit)
 }

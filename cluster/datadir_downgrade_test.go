@@ -29,6 +29,7 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 			DataDir:        t.TempDir(),
 			ClusterAddr:    "n1:1",
 			InitialCluster: map[string]string{"n1": "n1:1"},
+			AutoInit:       true,
 			Network:        memnet.New().Node("n1"),
 			Fatal:          func(err error) { fatal.Store(&err) },
 		}

@@ -25,6 +25,7 @@ func TestPeersFileIsRefused(t *testing.T) {
 			DataDir:        strings.TrimSuffix(path, "/"+file),
 			Network:        memnet.New().Node("n1"),
 			InitialCluster: map[string]string{"n1": "127.0.0.1:9080"},
+			AutoInit:       true,
 		})
 		if err == nil {
 			n.Close()

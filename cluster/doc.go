@@ -29,6 +29,9 @@
 //	}
 //	fmt.Printf("%s\n", keys.Bytes)
 //
+// A new cluster returns [ErrNotInitialized] until an admin says that it is new, or restores a backup. So give
+// your program a command that calls [Node.Init]. For temporary data, set Config.AutoInit instead.
+//
 // Set Logger and Fatal. By default the node logs nothing, and your program is not told when the
 // node is removed or cannot go on. Unless you also set TLS, any host that reaches ClusterAddr is
 // trusted as a node, so keep that port on a private network.

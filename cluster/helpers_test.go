@@ -19,6 +19,7 @@ func alone(t testing.TB) *Node {
 		DataDir:        t.TempDir(),
 		ClusterAddr:    addr,
 		InitialCluster: map[string]string{"n1": addr},
+		AutoInit:       true,
 		Heartbeat:      50 * time.Millisecond,
 		Election:       50 * time.Millisecond,
 		Network:        memnet.New().Node("n1"),
@@ -47,6 +48,7 @@ func openAlone(t testing.TB, cfg Config) *Node {
 func two(t *testing.T, cfg Config) (leader, follower *Node) {
 	t.Helper()
 	net, nodes := memnet.New(), map[string]*Node{}
+	cfg.AutoInit = true
 	cfg.InitialCluster = map[string]string{"n1": "n1:1", "n2": "n2:1"}
 	for id, addr := range cfg.InitialCluster {
 		cfg.NodeID, cfg.DataDir, cfg.ClusterAddr, cfg.Network = id, t.TempDir(), addr, net.Node(id)

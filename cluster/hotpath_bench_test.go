@@ -117,6 +117,7 @@ func followerOfTwo(tb testing.TB, cfg Config) *Node {
 	}
 	nodes := map[string]*Node{}
 	for id, addr := range initial {
+		cfg.AutoInit = true
 		cfg.NodeID, cfg.DataDir, cfg.ClusterAddr, cfg.InitialCluster = id, tb.TempDir(), addr, initial
 		cfg.Network = networks[id]
 		n, err := Open(cfg)

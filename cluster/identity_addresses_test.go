@@ -132,6 +132,7 @@ func TestAReusedHostBelongsToItsNewCluster(t *testing.T) {
 				DataDir:        filepath.Join(dir, id),
 				ClusterAddr:    initial[id],
 				InitialCluster: initial,
+				AutoInit:       true,
 				Network:        net.Node(hosts[id]),
 				Fatal:          func(err error) { t.Errorf("%s gives up: %v", id, err) },
 			})

@@ -26,6 +26,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 				DataDir:        t.TempDir(),
 				ClusterAddr:    addr,
 				InitialCluster: initial,
+				AutoInit:       true,
 				Network:        network.Node(id),
 			})
 			if err != nil {

@@ -58,6 +58,7 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 					DataDir:        t.TempDir(),
 					ClusterAddr:    "n1:1",
 					InitialCluster: map[string]string{"n1": "n1:1"},
+					AutoInit:       true,
 					Network:        memnet.New().Node("n1"),
 					BufferMax:      2000,
 					BufferMin:      100,

@@ -81,6 +81,7 @@ func TestTakenKeyOfALeaseOnItsWay(t *testing.T) {
 		DataDir:        t.TempDir(),
 		ClusterAddr:    addr,
 		InitialCluster: map[string]string{"n1": addr},
+		AutoInit:       true,
 		Heartbeat:      50 * time.Millisecond,
 		Election:       50 * time.Millisecond,
 		Network:        memnet.New().Node("n1"),

@@ -48,6 +48,7 @@ func TestReturnManyKeys(t *testing.T) {
 			DataDir:        t.TempDir(),
 			ClusterAddr:    "n1:1",
 			InitialCluster: map[string]string{"n1": "n1:1"},
+			AutoInit:       true,
 			Network:        memnet.New().Node("n1"),
 		})
 		if err != nil {
@@ -112,6 +113,7 @@ func TestReturnManyKeysAndGiveUp(t *testing.T) {
 			DataDir:        t.TempDir(),
 			ClusterAddr:    "n1:1",
 			InitialCluster: map[string]string{"n1": "n1:1"},
+			AutoInit:       true,
 			Network:        memnet.New().Node("n1"),
 		}
 		cfg.SlowApplies(func() {
@@ -150,6 +152,7 @@ func TestReturnManyKeysWhileOneIsBound(t *testing.T) {
 			DataDir:        t.TempDir(),
 			ClusterAddr:    "n1:1",
 			InitialCluster: map[string]string{"n1": "n1:1"},
+			AutoInit:       true,
 			Network:        memnet.New().Node("n1"),
 		})
 		if err != nil {

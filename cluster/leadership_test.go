@@ -29,6 +29,7 @@ func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
 				DataDir:        t.TempDir(),
 				ClusterAddr:    addr,
 				InitialCluster: initial,
+				AutoInit:       true,
 				HTTPAdvertise:  "http://" + id,
 				Network:        net.Node(id),
 			})

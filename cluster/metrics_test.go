@@ -20,6 +20,7 @@ func TestMetricsOfTwoOpens(t *testing.T) {
 		DataDir:        t.TempDir(),
 		ClusterAddr:    "n1:1",
 		InitialCluster: map[string]string{"n1": "n1:1"},
+		AutoInit:       true,
 		Registry:       registry,
 	}
 	for range 2 {

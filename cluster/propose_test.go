@@ -24,6 +24,7 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 			DataDir:        t.TempDir(),
 			ClusterAddr:    "n1:1",
 			InitialCluster: map[string]string{"n1": "n1:1"},
+			AutoInit:       true,
 			Network:        memnet.New().Node("n1"),
 		})
 		if err != nil {

@@ -18,6 +18,7 @@ func TestASnapshotDoesNotHoldUpAStop(t *testing.T) {
 			DataDir:        t.TempDir(),
 			ClusterAddr:    "n1:1",
 			InitialCluster: map[string]string{"n1": "n1:1"},
+			AutoInit:       true,
 			Network:        memnet.New().Node("n1"),
 		}
 		stuck := make(chan struct{})

@@ -57,6 +57,7 @@ func TestAMovedNodeWithoutItsData(t *testing.T) {
 		DataDir:        t.TempDir(),
 		ClusterAddr:    "127.0.0.1:2",
 		InitialCluster: map[string]string{"n1": "127.0.0.1:1"},
+		AutoInit:       true,
 	}
 	check.Error(t, c.Validate(), "not mounted")
 

@@ -35,6 +35,7 @@ func TestAStuckTransferEndsTheNode(t *testing.T) {
 					DataDir:        t.TempDir(),
 					ClusterAddr:    "n1:1",
 					InitialCluster: map[string]string{"n1": "n1:1"},
+					AutoInit:       true,
 					Network:        memnet.New().Node("n1"),
 					Fatal:          func(err error) { fatal.Store(&err) },
 				})

@@ -9,6 +9,9 @@
 # the first leader creates one, and logs where it is.
 # Nodes answer on https ports 8080, 8081 and 8082 of this machine only. To be their admin:
 #   export KGS_TOKEN_FILE=deploy/tls/admin.token KGS_CA=deploy/tls/ca.crt
+# Nodes with new volumes serve nothing until an admin acts. If they replace a cluster that has lost
+# its data, run 'kgs snapshot restore'. Only if the cluster is new, run this once, by hand:
+#   kgs cluster init --timeout 1m
 # prometheus.yaml shows how to scrape the nodes.
 #
 # If n2 has lost its data, or refuses to start with it, replace it:

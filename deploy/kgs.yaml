@@ -1,6 +1,9 @@
 # The settings of this node: the flags of 'kgs serve' without the leading dashes, which
 # 'kgs help serve' lists.
 #
+# After the first start of a new cluster, run 'kgs cluster init' once. If the cluster replaces one
+# that has lost its data, run 'kgs snapshot restore' instead.
+#
 # These two lines make a cluster of one node. Programs on this machine need no token; those
 # that come through a proxy do. Before you set base-url or another address, add auth: on.
 node-id: n1

@@ -19,6 +19,18 @@ groups:
             If all nodes have new addresses, restart one node with the new cluster addresses in --join.
             Only if a majority's disks are permanently lost, continue with the newest survivor: 'kgs help cluster recover'.
 
+      - alert: KgsNotInitialized
+        # A node that has lost its disk can wait beside a healthy cluster, so each node counts.
+        expr: kgs_uninitialized{job="kgs"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnotinitialized
+          summary: "{{ $labels.instance }} is in an empty cluster, which serves no keys and no links"
+          description: >-
+            If the cluster has served before, its nodes have started without their data: mount their volumes, or run
+            'kgs snapshot restore'. Only if the cluster is new, run 'kgs cluster init'.
+
       - alert: KgsDown
         expr: absent(up{job="kgs"} == 1)
         for: 1m
@@ -43,7 +55,7 @@ groups:
             left it behind, first see 'kgs help cluster rejoin'.
 
       - alert: KgsNodeNotReady
-        expr: kgs_ready{job="kgs"} == 0
+        expr: kgs_ready{job="kgs"} == 0 unless kgs_uninitialized{job="kgs"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:

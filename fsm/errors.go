@@ -19,6 +19,9 @@ var (
 	ErrTooManyRecords      = newRefusal(pb.Code_TOO_MANY_RECORDS, "too many idempotency keys are stored")
 )
 
+// ErrAlreadyInitialized refuses a second Initialize, so that a script that contains one fails at its second run.
+var ErrAlreadyInitialized = newRefusal(pb.Code_ALREADY_INITIALIZED, "the cluster is already initialized")
+
 // The refusals that concern keys and key spaces.
 var (
 	ErrKeyspaceNotFound  = newRefusal(pb.Code_KEYSPACE_NOT_FOUND, "no such key space")

@@ -75,6 +75,8 @@ type published struct {
 	version     uint32
 	urlsIndexed bool // the index covers all links
 	retention   retention.Period
+
+	uninitialized bool
 }
 
 // New returns the state machine over the state in db.
@@ -150,7 +152,14 @@ func (m *Machine) publish() {
 		m.domains.Publish()
 		m.tokens.Publish()
 		m.indexes.Publish()
-		m.published.Store(&published{state.ClusterId, state.ReceiptSecret, cmdset.Of(state), urlindex.IsComplete(state), retention.Of(state)})
+		m.published.Store(&published{
+			clusterID:     state.ClusterId,
+			secret:        state.ReceiptSecret,
+			version:       cmdset.Of(state),
+			urlsIndexed:   urlindex.IsComplete(state),
+			retention:     retention.Of(state),
+			uninitialized: state.Uninitialized,
+		})
 		changelog.SetLogID(m.changes, lostlog.LogID(state))
 		m.revision.Add(1)
 		m.tx.Unpublished = false

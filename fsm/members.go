@@ -4,27 +4,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/members"
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
-
-// initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
-func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
-	if m.tx.State.ClusterId != "" {
-		return &pb.Result{}
-	}
-	if op.ClusterId == "" || len(op.ReceiptSecret) == 0 {
-		return refusal.New(pb.Code_INVALID, "a cluster needs an id and a secret for receipts")
-	}
-	if refused := m.keys.Init(op.Keyspaces); refused != nil {
-		return refused
-	}
-	m.tx.State.ClusterId, m.tx.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
-	m.tx.Unpublished = true
-	return &pb.Result{}
-}
 
 // NodeAfter returns what Node would return after cmd is applied, given what it returned before.
 // It is used to determine the members from log entries that are not applied yet.

@@ -13,6 +13,9 @@ func (w *world) rareCommand() *pb.Command {
 	if !w.chance(4, "of tokens") {
 		c = cmd(&pb.UpdateKeyspace{Keyspace: w.space(), Restricted: new(!w.chance(4, "no longer restricted"))})
 	}
+	if w.thorough && w.chance(3, "initialize") {
+		c = cmd(&pb.Initialize{})
+	}
 	if !w.supports(c) {
 		return w.operation()
 	}

@@ -79,6 +79,7 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/cluster":                    pb.Role_READ,
 	"POST /v1/cluster/nodes":             pb.Role_ADMIN,
 	"DELETE /v1/cluster/nodes/:id":       pb.Role_ADMIN,
+	"POST /v1/cluster/init":              pb.Role_ADMIN,
 	"POST /v1/cluster/transfer":          pb.Role_ADMIN,
 	"POST /v1/cluster/nodes/:id/readmit": pb.Role_ADMIN,
 	"GET /v1/cluster/retention":          pb.Role_READ,

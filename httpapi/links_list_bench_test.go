@@ -70,6 +70,7 @@ func nodeWithLinks(b *testing.B) *cluster.Node {
 		DataDir:        cmp.Or(os.Getenv("KGS_LIST_DIR"), b.TempDir()),
 		ClusterAddr:    "127.0.0.1:0",
 		InitialCluster: map[string]string{"n1": "127.0.0.1:0"},
+		AutoInit:       true,
 		Reserved:       Reserved,
 	})
 	stopOn(b, err)

@@ -42,6 +42,7 @@ jobs:
           until [ "$(docker inspect --format '{{.State.Health.Status}}' kgs)" != starting ]; do sleep 1; done
           docker logs kgs
           [ "$(docker inspect --format '{{.State.Health.Status}}' kgs)" = healthy ]
+          docker exec kgs /kgs cluster init
           docker exec kgs /kgs keys take
       - uses: actions/upload-artifact@v4
         with:

@@ -33,7 +33,7 @@ func TestDevUsesOrNamesTheEnvironment(t *testing.T) {
 // Every setting of serve is either set by dev, or reaches the nodes through the environment.
 func TestDevPassesSettings(t *testing.T) {
 	own := []string{
-		"node-id", "data-dir", "http-addr", "http-advertise", "cluster-addr", "cluster-advertise", "initial-cluster", "join", "non-voter",
+		"node-id", "data-dir", "http-addr", "http-advertise", "cluster-addr", "cluster-advertise", "initial-cluster", "auto-init", "join", "non-voter",
 		"wipe-and-rejoin", "admin-token-file", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file", "oidc-roles", "oidc-page-url", "oidc-groups-claim",
 		"oidc-scopes", "oidc-trust-email", "oidc-session-ttl", "tls-cert", "tls-key", "tls-ca", "http-tls-cert", "http-tls-key",
 		"acme-email", "acme-directory", "acme-ca", "https-addr", "redirect-addr", "config", "debug-addr", "insecure",

@@ -19,7 +19,7 @@ import (
 
 // noData are commands that print no data for programs.
 var noData = []string{
-	"kgs domains delete", "kgs webhooks delete", "kgs cluster replace", "kgs cluster rejoin",
+	"kgs domains delete", "kgs webhooks delete", "kgs cluster replace", "kgs cluster rejoin", "kgs cluster init",
 	"kgs links delete", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs token revoke", "kgs serve", "kgs completion", "kgs help",
 }
 
@@ -201,7 +201,7 @@ func serveOnce(t *testing.T, route string, status int, answer any) string {
 		want := strings.Split(path, "/")
 		have := strings.Split(r.URL.Path, "/")
 		forNote := r.Method == http.MethodGet &&
-			slices.Contains([]string{"/v1/cluster", "/v1/domains", "/v1/keyspaces"}, r.URL.Path)
+			slices.Contains([]string{"/readyz", "/v1/cluster", "/v1/domains", "/v1/keyspaces"}, r.URL.Path)
 		forNote = forNote || r.URL.Query().Get("only") == "header" // a restore estimates what it burns
 		if r.URL.Path != "/livez" && !forNote && (r.Method != method || len(have) != len(want)) {
 			t.Errorf("asked for %s %s, not %s", r.Method, r.URL.Path, route)

@@ -253,5 +253,10 @@ const (
 	GuardedHeldKeys = 19 // a restored link gets no key whose lease a restore has kept
 )
 
+// The changes of command set 20 to new clusters.
+const (
+	Founding = 20 // InitCluster.uninitialized, and Initialize
+)
+
 // Of returns the command set that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -113,6 +113,7 @@ const (
 	Code_DOMAIN_EXISTS          Code = 81
 	Code_DOMAIN_IN_USE          Code = 82
 	Code_TOO_MANY_DOMAINS       Code = 83
+	Code_ALREADY_INITIALIZED    Code = 155
 	// The sender does not hold the lock of the certificates.
 	Code_CERTIFICATES_LOCKED Code = 130
 	// The link does not have the version that the command expects.
@@ -189,6 +190,7 @@ var (
 		81:  "DOMAIN_EXISTS",
 		82:  "DOMAIN_IN_USE",
 		83:  "TOO_MANY_DOMAINS",
+		155: "ALREADY_INITIALIZED",
 		130: "CERTIFICATES_LOCKED",
 		70:  "LINK_CHANGED",
 		110: "WEBHOOK_NOT_FOUND",
@@ -260,6 +262,7 @@ var (
 		"DOMAIN_EXISTS":          81,
 		"DOMAIN_IN_USE":          82,
 		"TOO_MANY_DOMAINS":       83,
+		"ALREADY_INITIALIZED":    155,
 		"CERTIFICATES_LOCKED":    130,
 		"LINK_CHANGED":           70,
 		"WEBHOOK_NOT_FOUND":      110,
@@ -357,7 +360,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -507,6 +510,7 @@ type Command struct {
 	//	*Command_RequireTokens
 	//	*Command_ReadmitNode
 	//	*Command_ExpireRecords
+	//	*Command_Initialize
 	//	*Command_SetRetention
 	//	*Command_TakeCodes
 	//	*Command_ChangeCode
@@ -871,6 +875,15 @@ func (x *Command) GetExpireRecords() *ExpireRecords {
 	return nil
 }
 
+func (x *Command) GetInitialize() *Initialize {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Initialize); ok {
+			return x.Initialize
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSetRetention() *SetRetention {
 	if x != nil {
 		if x, ok := x.Op.(*Command_SetRetention); ok {
@@ -1120,6 +1133,10 @@ type Command_ExpireRecords struct {
 	ExpireRecords *ExpireRecords `protobuf:"bytes,54,opt,name=expire_records,json=expireRecords,proto3,oneof"`
 }
 
+type Command_Initialize struct {
+	Initialize *Initialize `protobuf:"bytes,55,opt,name=initialize,proto3,oneof"`
+}
+
 type Command_SetRetention struct {
 	SetRetention *SetRetention `protobuf:"bytes,160,opt,name=set_retention,json=setRetention,proto3,oneof"`
 }
@@ -1235,6 +1252,8 @@ func (*Command_RequireTokens) isCommand_Op() {}
 func (*Command_ReadmitNode) isCommand_Op() {}
 
 func (*Command_ExpireRecords) isCommand_Op() {}
+
+func (*Command_Initialize) isCommand_Op() {}
 
 func (*Command_SetRetention) isCommand_Op() {}
 
@@ -1435,7 +1454,9 @@ type InitCluster struct {
 	// Secret that signs receipts, 32 bytes.
 	ReceiptSecret []byte `protobuf:"bytes,2,opt,name=receipt_secret,json=receiptSecret,proto3" json:"receipt_secret,omitempty"`
 	// The initial key spaces.
-	Keyspaces     []*Keyspace `protobuf:"bytes,3,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	Keyspaces []*Keyspace `protobuf:"bytes,3,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	// Sets ClusterState.uninitialized, and switches to command set 20.
+	Uninitialized bool `protobuf:"varint,4,opt,name=uninitialized,proto3" json:"uninitialized,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1491,6 +1512,50 @@ func (x *InitCluster) GetKeyspaces() []*Keyspace {
 	return nil
 }
 
+func (x *InitCluster) GetUninitialized() bool {
+	if x != nil {
+		return x.Uninitialized
+	}
+	return false
+}
+
+// Initialize is an admin's statement that the cluster is new. It clears ClusterState.uninitialized.
+type Initialize struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Initialize) Reset() {
+	*x = Initialize{}
+	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Initialize) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Initialize) ProtoMessage() {}
+
+func (x *Initialize) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Initialize.ProtoReflect.Descriptor instead.
+func (*Initialize) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{6}
+}
+
 type PutNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -1500,7 +1565,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	mi := &file_fsm_pb_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1577,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	mi := &file_fsm_pb_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1590,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -1546,7 +1611,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[7]
+	mi := &file_fsm_pb_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1558,7 +1623,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[7]
+	mi := &file_fsm_pb_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1571,7 +1636,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RemoveNode) GetId() string {
@@ -1598,7 +1663,7 @@ type ReadmitNode struct {
 
 func (x *ReadmitNode) Reset() {
 	*x = ReadmitNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[8]
+	mi := &file_fsm_pb_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1675,7 @@ func (x *ReadmitNode) String() string {
 func (*ReadmitNode) ProtoMessage() {}
 
 func (x *ReadmitNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[8]
+	mi := &file_fsm_pb_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1688,7 @@ func (x *ReadmitNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitNode.ProtoReflect.Descriptor instead.
 func (*ReadmitNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ReadmitNode) GetId() string {
@@ -1646,7 +1711,7 @@ type Generate struct {
 
 func (x *Generate) Reset() {
 	*x = Generate{}
-	mi := &file_fsm_pb_command_proto_msgTypes[9]
+	mi := &file_fsm_pb_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1723,7 @@ func (x *Generate) String() string {
 func (*Generate) ProtoMessage() {}
 
 func (x *Generate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[9]
+	mi := &file_fsm_pb_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1736,7 @@ func (x *Generate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generate.ProtoReflect.Descriptor instead.
 func (*Generate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Generate) GetKeyspace() string {
@@ -1722,7 +1787,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_command_proto_msgTypes[10]
+	mi := &file_fsm_pb_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1799,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[10]
+	mi := &file_fsm_pb_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1812,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Lease) GetKeyspace() string {
@@ -1831,7 +1896,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_fsm_pb_command_proto_msgTypes[11]
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1843,7 +1908,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[11]
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1856,7 +1921,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Release) GetKeyspace() string {
@@ -1910,7 +1975,7 @@ type ReturnKeys struct {
 
 func (x *ReturnKeys) Reset() {
 	*x = ReturnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1922,7 +1987,7 @@ func (x *ReturnKeys) String() string {
 func (*ReturnKeys) ProtoMessage() {}
 
 func (x *ReturnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1935,7 +2000,7 @@ func (x *ReturnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnKeys.ProtoReflect.Descriptor instead.
 func (*ReturnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReturnKeys) GetReceipt() []byte {
@@ -1985,7 +2050,7 @@ type ExcludeKeys struct {
 
 func (x *ExcludeKeys) Reset() {
 	*x = ExcludeKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2062,7 @@ func (x *ExcludeKeys) String() string {
 func (*ExcludeKeys) ProtoMessage() {}
 
 func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2075,7 @@ func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExcludeKeys.ProtoReflect.Descriptor instead.
 func (*ExcludeKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExcludeKeys) GetKeyspace() string {
@@ -2070,7 +2135,7 @@ type Excluded struct {
 
 func (x *Excluded) Reset() {
 	*x = Excluded{}
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +2147,7 @@ func (x *Excluded) String() string {
 func (*Excluded) ProtoMessage() {}
 
 func (x *Excluded) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +2160,7 @@ func (x *Excluded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Excluded.ProtoReflect.Descriptor instead.
 func (*Excluded) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Excluded) GetAdded() uint64 {
@@ -2183,7 +2248,7 @@ type CreateLink struct {
 
 func (x *CreateLink) Reset() {
 	*x = CreateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2260,7 @@ func (x *CreateLink) String() string {
 func (*CreateLink) ProtoMessage() {}
 
 func (x *CreateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2273,7 @@ func (x *CreateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLink.ProtoReflect.Descriptor instead.
 func (*CreateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CreateLink) GetAlias() string {
@@ -2323,7 +2388,7 @@ type LinkHistory struct {
 
 func (x *LinkHistory) Reset() {
 	*x = LinkHistory{}
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2335,7 +2400,7 @@ func (x *LinkHistory) String() string {
 func (*LinkHistory) ProtoMessage() {}
 
 func (x *LinkHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2413,7 @@ func (x *LinkHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkHistory.ProtoReflect.Descriptor instead.
 func (*LinkHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LinkHistory) GetCreatedAt() int64 {
@@ -2405,7 +2470,7 @@ type GeneratedKey struct {
 
 func (x *GeneratedKey) Reset() {
 	*x = GeneratedKey{}
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2417,7 +2482,7 @@ func (x *GeneratedKey) String() string {
 func (*GeneratedKey) ProtoMessage() {}
 
 func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2430,7 +2495,7 @@ func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GeneratedKey.ProtoReflect.Descriptor instead.
 func (*GeneratedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GeneratedKey) GetKey() string {
@@ -2494,7 +2559,7 @@ type UpdateLink struct {
 
 func (x *UpdateLink) Reset() {
 	*x = UpdateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2571,7 @@ func (x *UpdateLink) String() string {
 func (*UpdateLink) ProtoMessage() {}
 
 func (x *UpdateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2584,7 @@ func (x *UpdateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateLink.ProtoReflect.Descriptor instead.
 func (*UpdateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateLink) GetKey() string {
@@ -2675,7 +2740,7 @@ type VisitLink struct {
 
 func (x *VisitLink) Reset() {
 	*x = VisitLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2687,7 +2752,7 @@ func (x *VisitLink) String() string {
 func (*VisitLink) ProtoMessage() {}
 
 func (x *VisitLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2700,7 +2765,7 @@ func (x *VisitLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitLink.ProtoReflect.Descriptor instead.
 func (*VisitLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *VisitLink) GetKey() string {
@@ -2732,7 +2797,7 @@ type AddVisits struct {
 
 func (x *AddVisits) Reset() {
 	*x = AddVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2744,7 +2809,7 @@ func (x *AddVisits) String() string {
 func (*AddVisits) ProtoMessage() {}
 
 func (x *AddVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2757,7 +2822,7 @@ func (x *AddVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddVisits.ProtoReflect.Descriptor instead.
 func (*AddVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AddVisits) GetLinks() []*LinkVisits {
@@ -2795,7 +2860,7 @@ type DeleteVisits struct {
 
 func (x *DeleteVisits) Reset() {
 	*x = DeleteVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2807,7 +2872,7 @@ func (x *DeleteVisits) String() string {
 func (*DeleteVisits) ProtoMessage() {}
 
 func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2820,7 +2885,7 @@ func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteVisits.ProtoReflect.Descriptor instead.
 func (*DeleteVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteVisits) GetKey() string {
@@ -2854,7 +2919,7 @@ type LinkVisits struct {
 
 func (x *LinkVisits) Reset() {
 	*x = LinkVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +2931,7 @@ func (x *LinkVisits) String() string {
 func (*LinkVisits) ProtoMessage() {}
 
 func (x *LinkVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +2944,7 @@ func (x *LinkVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkVisits.ProtoReflect.Descriptor instead.
 func (*LinkVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LinkVisits) GetKey() string {
@@ -2908,7 +2973,7 @@ type DeleteLink struct {
 
 func (x *DeleteLink) Reset() {
 	*x = DeleteLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +2985,7 @@ func (x *DeleteLink) String() string {
 func (*DeleteLink) ProtoMessage() {}
 
 func (x *DeleteLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +2998,7 @@ func (x *DeleteLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLink.ProtoReflect.Descriptor instead.
 func (*DeleteLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteLink) GetKey() string {
@@ -2968,7 +3033,7 @@ type BuildIndex struct {
 
 func (x *BuildIndex) Reset() {
 	*x = BuildIndex{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2980,7 +3045,7 @@ func (x *BuildIndex) String() string {
 func (*BuildIndex) ProtoMessage() {}
 
 func (x *BuildIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2993,7 +3058,7 @@ func (x *BuildIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
 func (*BuildIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BuildIndex) GetIndex() uint32 {
@@ -3023,7 +3088,7 @@ type PutDomain struct {
 
 func (x *PutDomain) Reset() {
 	*x = PutDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3100,7 @@ func (x *PutDomain) String() string {
 func (*PutDomain) ProtoMessage() {}
 
 func (x *PutDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3113,7 @@ func (x *PutDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
 func (*PutDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PutDomain) GetName() string {
@@ -3124,7 +3189,7 @@ type DeleteDomain struct {
 
 func (x *DeleteDomain) Reset() {
 	*x = DeleteDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3136,7 +3201,7 @@ func (x *DeleteDomain) String() string {
 func (*DeleteDomain) ProtoMessage() {}
 
 func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3149,7 +3214,7 @@ func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
 func (*DeleteDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteDomain) GetName() string {
@@ -3175,7 +3240,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3187,7 +3252,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3200,7 +3265,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -3264,7 +3329,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3276,7 +3341,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3289,7 +3354,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -3388,7 +3453,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3400,7 +3465,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3413,7 +3478,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -3447,7 +3512,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3459,7 +3524,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3537,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -3507,7 +3572,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3584,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3597,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -3645,7 +3710,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3657,7 +3722,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3670,7 +3735,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -3742,7 +3807,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3754,7 +3819,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3767,7 +3832,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -3811,7 +3876,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +3888,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +3901,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateToken) GetId() string {
@@ -3925,7 +3990,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3937,7 +4002,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3950,7 +4015,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -3983,7 +4048,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3995,7 +4060,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4008,7 +4073,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -4081,7 +4146,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4093,7 +4158,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4106,7 +4171,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -4134,7 +4199,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4146,7 +4211,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4159,7 +4224,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4179,7 +4244,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4191,7 +4256,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4204,7 +4269,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -4230,7 +4295,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4307,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4320,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -4285,7 +4350,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4362,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4375,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -4350,7 +4415,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4362,7 +4427,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4375,7 +4440,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -4454,7 +4519,7 @@ type BurnKeys struct {
 
 func (x *BurnKeys) Reset() {
 	*x = BurnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4466,7 +4531,7 @@ func (x *BurnKeys) String() string {
 func (*BurnKeys) ProtoMessage() {}
 
 func (x *BurnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4479,7 +4544,7 @@ func (x *BurnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnKeys.ProtoReflect.Descriptor instead.
 func (*BurnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *BurnKeys) GetLengths() []*ForeignKeys {
@@ -4510,7 +4575,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4587,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4600,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -4621,7 +4686,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4633,7 +4698,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4646,7 +4711,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Result) GetCode() Code {
@@ -4832,7 +4897,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4844,7 +4909,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4857,7 +4922,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -4909,7 +4974,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4921,7 +4986,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4934,7 +4999,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -4995,7 +5060,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
 	"checkChain\x12\x1d\n" +
 	"\n" +
-	"behind_gap\x18\a \x01(\bR\tbehindGap\"\xe7\x16\n" +
+	"behind_gap\x18\a \x01(\bR\tbehindGap\"\xa1\x17\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -5040,7 +5105,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
 	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x12B\n" +
-	"\x0eexpire_records\x186 \x01(\v2\x19.kgs.fsm.v1.ExpireRecordsH\x00R\rexpireRecords\x12@\n" +
+	"\x0eexpire_records\x186 \x01(\v2\x19.kgs.fsm.v1.ExpireRecordsH\x00R\rexpireRecords\x128\n" +
+	"\n" +
+	"initialize\x187 \x01(\v2\x16.kgs.fsm.v1.InitializeH\x00R\n" +
+	"initialize\x12@\n" +
 	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x126\n" +
 	"\n" +
 	"take_codes\x18x \x01(\v2\x15.kgs.fsm.v1.TakeCodesH\x00R\ttakeCodes\x129\n" +
@@ -5070,12 +5138,15 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12 \n" +
 	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\"%\n" +
 	"\rExpireRecords\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\rR\x05limit\"\x87\x01\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\"\xad\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
 	"\x0ereceipt_secret\x18\x02 \x01(\fR\rreceiptSecret\x122\n" +
-	"\tkeyspaces\x18\x03 \x03(\v2\x14.kgs.fsm.v1.KeyspaceR\tkeyspaces\"/\n" +
+	"\tkeyspaces\x18\x03 \x03(\v2\x14.kgs.fsm.v1.KeyspaceR\tkeyspaces\x12$\n" +
+	"\runinitialized\x18\x04 \x01(\bR\runinitialized\"\f\n" +
+	"\n" +
+	"Initialize\"/\n" +
 	"\aPutNode\x12$\n" +
 	"\x04node\x18\x01 \x01(\v2\x10.kgs.fsm.v1.NodeR\x04node\"4\n" +
 	"\n" +
@@ -5420,7 +5491,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xe5\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xff\n" +
 	"\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
@@ -5493,6 +5564,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rDOMAIN_EXISTS\x10Q\x12\x11\n" +
 	"\rDOMAIN_IN_USE\x10R\x12\x14\n" +
 	"\x10TOO_MANY_DOMAINS\x10S\x12\x18\n" +
+	"\x13ALREADY_INITIALIZED\x10\x9b\x01\x12\x18\n" +
 	"\x13CERTIFICATES_LOCKED\x10\x82\x01\x12\x10\n" +
 	"\fLINK_CHANGED\x10F\x12\x15\n" +
 	"\x11WEBHOOK_NOT_FOUND\x10n\x12\x15\n" +
@@ -5512,7 +5584,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                  // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -5522,166 +5594,168 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*IdempotencyKey)(nil),     // 5: kgs.fsm.v1.IdempotencyKey
 	(*ExpireRecords)(nil),      // 6: kgs.fsm.v1.ExpireRecords
 	(*InitCluster)(nil),        // 7: kgs.fsm.v1.InitCluster
-	(*PutNode)(nil),            // 8: kgs.fsm.v1.PutNode
-	(*RemoveNode)(nil),         // 9: kgs.fsm.v1.RemoveNode
-	(*ReadmitNode)(nil),        // 10: kgs.fsm.v1.ReadmitNode
-	(*Generate)(nil),           // 11: kgs.fsm.v1.Generate
-	(*Lease)(nil),              // 12: kgs.fsm.v1.Lease
-	(*Release)(nil),            // 13: kgs.fsm.v1.Release
-	(*ReturnKeys)(nil),         // 14: kgs.fsm.v1.ReturnKeys
-	(*ExcludeKeys)(nil),        // 15: kgs.fsm.v1.ExcludeKeys
-	(*Excluded)(nil),           // 16: kgs.fsm.v1.Excluded
-	(*CreateLink)(nil),         // 17: kgs.fsm.v1.CreateLink
-	(*LinkHistory)(nil),        // 18: kgs.fsm.v1.LinkHistory
-	(*GeneratedKey)(nil),       // 19: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),         // 20: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),          // 21: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),          // 22: kgs.fsm.v1.AddVisits
-	(*DeleteVisits)(nil),       // 23: kgs.fsm.v1.DeleteVisits
-	(*LinkVisits)(nil),         // 24: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),         // 25: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),         // 26: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),          // 27: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),       // 28: kgs.fsm.v1.DeleteDomain
-	(*StageBackup)(nil),        // 29: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),       // 30: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),       // 31: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),        // 32: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),         // 33: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),      // 34: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),              // 35: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),        // 36: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),        // 37: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),     // 38: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),     // 39: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),       // 40: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),      // 41: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),           // 42: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),       // 43: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),     // 44: kgs.fsm.v1.UpdateKeyspace
-	(*BurnKeys)(nil),           // 45: kgs.fsm.v1.BurnKeys
-	(*Grant)(nil),              // 46: kgs.fsm.v1.Grant
-	(*Result)(nil),             // 47: kgs.fsm.v1.Result
-	(*Restored)(nil),           // 48: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil),   // 49: kgs.fsm.v1.RestoredKeyspace
-	nil,                        // 50: kgs.fsm.v1.Result.BurnedEntry
-	nil,                        // 51: kgs.fsm.v1.Result.WaitingEntry
-	(*RecordVisits)(nil),       // 52: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),         // 53: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),       // 54: kgs.fsm.v1.SetRetention
-	(*TakeCodes)(nil),          // 55: kgs.fsm.v1.TakeCodes
-	(*ChangeCode)(nil),         // 56: kgs.fsm.v1.ChangeCode
-	(*RevokeTake)(nil),         // 57: kgs.fsm.v1.RevokeTake
-	(*UpdateTake)(nil),         // 58: kgs.fsm.v1.UpdateTake
-	(*ChangeCertificates)(nil), // 59: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 60: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 61: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 62: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 63: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 64: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 65: kgs.fsm.v1.Node
-	(*Link)(nil),               // 66: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 67: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 68: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 69: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 70: kgs.fsm.v1.Role
-	(*ForeignKeys)(nil),        // 71: kgs.fsm.v1.ForeignKeys
-	(*Token)(nil),              // 72: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 73: kgs.fsm.v1.Domain
-	(*CodeChange)(nil),         // 74: kgs.fsm.v1.CodeChange
-	(*Webhook)(nil),            // 75: kgs.fsm.v1.Webhook
+	(*Initialize)(nil),         // 8: kgs.fsm.v1.Initialize
+	(*PutNode)(nil),            // 9: kgs.fsm.v1.PutNode
+	(*RemoveNode)(nil),         // 10: kgs.fsm.v1.RemoveNode
+	(*ReadmitNode)(nil),        // 11: kgs.fsm.v1.ReadmitNode
+	(*Generate)(nil),           // 12: kgs.fsm.v1.Generate
+	(*Lease)(nil),              // 13: kgs.fsm.v1.Lease
+	(*Release)(nil),            // 14: kgs.fsm.v1.Release
+	(*ReturnKeys)(nil),         // 15: kgs.fsm.v1.ReturnKeys
+	(*ExcludeKeys)(nil),        // 16: kgs.fsm.v1.ExcludeKeys
+	(*Excluded)(nil),           // 17: kgs.fsm.v1.Excluded
+	(*CreateLink)(nil),         // 18: kgs.fsm.v1.CreateLink
+	(*LinkHistory)(nil),        // 19: kgs.fsm.v1.LinkHistory
+	(*GeneratedKey)(nil),       // 20: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),         // 21: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),          // 22: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),          // 23: kgs.fsm.v1.AddVisits
+	(*DeleteVisits)(nil),       // 24: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),         // 25: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),         // 26: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),         // 27: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),          // 28: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),       // 29: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),        // 30: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),       // 31: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),       // 32: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),        // 33: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),         // 34: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),      // 35: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),              // 36: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),        // 37: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),        // 38: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),     // 39: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),     // 40: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),       // 41: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),      // 42: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),           // 43: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),       // 44: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),     // 45: kgs.fsm.v1.UpdateKeyspace
+	(*BurnKeys)(nil),           // 46: kgs.fsm.v1.BurnKeys
+	(*Grant)(nil),              // 47: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 48: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 49: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 50: kgs.fsm.v1.RestoredKeyspace
+	nil,                        // 51: kgs.fsm.v1.Result.BurnedEntry
+	nil,                        // 52: kgs.fsm.v1.Result.WaitingEntry
+	(*RecordVisits)(nil),       // 53: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 54: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 55: kgs.fsm.v1.SetRetention
+	(*TakeCodes)(nil),          // 56: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 57: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 58: kgs.fsm.v1.RevokeTake
+	(*UpdateTake)(nil),         // 59: kgs.fsm.v1.UpdateTake
+	(*ChangeCertificates)(nil), // 60: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 61: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 62: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 63: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 64: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 65: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 66: kgs.fsm.v1.Node
+	(*Link)(nil),               // 67: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 68: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 69: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 70: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 71: kgs.fsm.v1.Role
+	(*ForeignKeys)(nil),        // 72: kgs.fsm.v1.ForeignKeys
+	(*Token)(nil),              // 73: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 74: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 75: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 76: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
 	4,  // 1: kgs.fsm.v1.Command.request:type_name -> kgs.fsm.v1.RequestID
 	5,  // 2: kgs.fsm.v1.Command.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
 	7,  // 3: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
-	8,  // 4: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
-	9,  // 5: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
-	11, // 6: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
-	12, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
-	13, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
-	14, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
-	17, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
-	20, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	25, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	29, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	34, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	30, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	31, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	36, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	37, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	38, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	39, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	43, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	44, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
-	15, // 23: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
-	45, // 24: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
-	21, // 25: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	22, // 26: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	23, // 27: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	52, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	53, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
-	40, // 30: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	42, // 31: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	41, // 32: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	10, // 33: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	9,  // 4: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
+	10, // 5: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
+	12, // 6: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
+	13, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
+	14, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
+	15, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
+	18, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
+	21, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
+	26, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	30, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	35, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	31, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	32, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	37, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	38, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	39, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	40, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	44, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	45, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	16, // 23: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
+	46, // 24: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
+	22, // 25: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	23, // 26: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	24, // 27: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	53, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	54, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	41, // 30: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	43, // 31: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	42, // 32: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	11, // 33: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
 	6,  // 34: kgs.fsm.v1.Command.expire_records:type_name -> kgs.fsm.v1.ExpireRecords
-	54, // 35: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	55, // 36: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
-	56, // 37: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
-	57, // 38: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
-	58, // 39: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
-	27, // 40: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	28, // 41: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	59, // 42: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
-	26, // 43: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	60, // 44: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	61, // 45: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	62, // 46: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	63, // 47: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	64, // 48: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	65, // 49: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	46, // 50: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	19, // 51: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	66, // 52: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	18, // 53: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	67, // 54: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	24, // 55: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	24, // 56: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	68, // 57: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	69, // 58: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	35, // 59: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 60: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	33, // 61: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	30, // 62: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 63: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	48, // 64: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 65: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	35, // 66: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	70, // 67: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	65, // 68: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	35, // 69: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	64, // 70: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	71, // 71: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
-	0,  // 72: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	66, // 73: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	46, // 74: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	48, // 75: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	72, // 76: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	73, // 77: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	64, // 78: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	74, // 79: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
-	16, // 80: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
-	50, // 81: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
-	51, // 82: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
-	75, // 83: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	49, // 84: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	85, // [85:85] is the sub-list for method output_type
-	85, // [85:85] is the sub-list for method input_type
-	85, // [85:85] is the sub-list for extension type_name
-	85, // [85:85] is the sub-list for extension extendee
-	0,  // [0:85] is the sub-list for field type_name
+	8,  // 35: kgs.fsm.v1.Command.initialize:type_name -> kgs.fsm.v1.Initialize
+	55, // 36: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	56, // 37: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	57, // 38: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	58, // 39: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	59, // 40: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
+	28, // 41: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	29, // 42: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	60, // 43: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	27, // 44: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	61, // 45: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	62, // 46: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	63, // 47: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	64, // 48: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	65, // 49: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	66, // 50: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	47, // 51: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	20, // 52: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	67, // 53: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	19, // 54: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	68, // 55: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	25, // 56: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	25, // 57: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	69, // 58: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	70, // 59: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	36, // 60: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 61: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	34, // 62: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	31, // 63: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 64: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	49, // 65: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 66: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	36, // 67: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	71, // 68: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	66, // 69: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	36, // 70: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	65, // 71: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	72, // 72: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
+	0,  // 73: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	67, // 74: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	47, // 75: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	49, // 76: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	73, // 77: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	74, // 78: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	65, // 79: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	75, // 80: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	17, // 81: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
+	51, // 82: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
+	52, // 83: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
+	76, // 84: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	50, // 85: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	86, // [86:86] is the sub-list for method output_type
+	86, // [86:86] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -5728,6 +5802,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RequireTokens)(nil),
 		(*Command_ReadmitNode)(nil),
 		(*Command_ExpireRecords)(nil),
+		(*Command_Initialize)(nil),
 		(*Command_SetRetention)(nil),
 		(*Command_TakeCodes)(nil),
 		(*Command_ChangeCode)(nil),
@@ -5742,17 +5817,17 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RecordDelivery)(nil),
 		(*Command_SweepWebhook)(nil),
 	}
-	file_fsm_pb_command_proto_msgTypes[18].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[23].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[25].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[42].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[19].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[24].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[26].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   50,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

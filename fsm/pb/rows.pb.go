@@ -1927,6 +1927,8 @@ type ClusterState struct {
 	DueNext int64 `protobuf:"varint,14,opt,name=due_next,json=dueNext,proto3" json:"due_next,omitempty"`
 	// Whether every front end requires tokens, see RequireTokens.
 	TokensRequired bool `protobuf:"varint,15,opt,name=tokens_required,json=tokensRequired,proto3" json:"tokens_required,omitempty"`
+	// Nobody has said yet whether this cluster is new, or replaces a lost one. Initialize and a restore clear it.
+	Uninitialized bool `protobuf:"varint,155,opt,name=uninitialized,proto3" json:"uninitialized,omitempty"`
 	// As in SetRetention; 0 means 30 days.
 	ExpiredKept int64 `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
 	// Keys that were taken up to this log index may have been returned and issued again. So the retry of such a
@@ -2078,6 +2080,13 @@ func (x *ClusterState) GetDueNext() int64 {
 func (x *ClusterState) GetTokensRequired() bool {
 	if x != nil {
 		return x.TokensRequired
+	}
+	return false
+}
+
+func (x *ClusterState) GetUninitialized() bool {
+	if x != nil {
+		return x.Uninitialized
 	}
 	return false
 }
@@ -2960,7 +2969,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xaf\x05\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xd6\x05\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -2982,7 +2991,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"recoveries\x12\x15\n" +
 	"\x06due_by\x18\r \x01(\x03R\x05dueBy\x12\x19\n" +
 	"\bdue_next\x18\x0e \x01(\x03R\adueNext\x12'\n" +
-	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12\"\n" +
+	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12%\n" +
+	"\runinitialized\x18\x9b\x01 \x01(\bR\runinitialized\x12\"\n" +
 	"\fexpired_kept\x18\xa0\x01 \x01(\x03R\vexpiredKept\x12\x1f\n" +
 	"\vreissued_to\x18\x14 \x01(\x04R\n" +
 	"reissuedTo\x12!\n" +

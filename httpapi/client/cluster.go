@@ -130,6 +130,14 @@ func (c *Client) Readmit(ctx context.Context, id string) error {
 	return err
 }
 
+// Init declares that the cluster is new, so that it starts to issue keys. Call it once, at an admin's command:
+// a cluster that replaces a lost one needs [Client.Restore] instead. A second call fails with
+// CodeAlreadyInitialized.
+func (c *Client) Init(ctx context.Context) error {
+	_, err := c.mutate(ctx, http.MethodPost, "/v1/cluster/init", nil, nil, nil)
+	return err
+}
+
 type transferred struct {
 	Leader string `json:"leader"`
 }

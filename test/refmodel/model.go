@@ -144,6 +144,8 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 	switch op := c.Op.(type) {
 	case *pb.Command_InitCluster:
 		return m.initCluster(op.InitCluster)
+	case *pb.Command_Initialize:
+		return m.initialize()
 	case *pb.Command_PutNode:
 		return m.putNode(op.PutNode.Node)
 	case *pb.Command_RemoveNode:
@@ -242,7 +244,8 @@ func isForClient(c *pb.Command) bool {
 	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_DeleteVisits,
 		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys,
 		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_BurnKeys, *pb.Command_CreateToken, *pb.Command_RevokeToken,
-		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
+		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup,
+		*pb.Command_Initialize:
 		return true
 	case *pb.Command_ExcludeKeys:
 		return !c.GetExcludeKeys().GetDryRun()
@@ -290,6 +293,18 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 
 	m.State.ClusterId, m.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
 	m.State.NextKeyspace += uint32(len(spaces))
+	if op.Uninitialized {
+		m.use(20)
+		m.State.Uninitialized = true
+	}
+	return code(pb.Code_OK)
+}
+
+func (m *Model) initialize() *pb.Result {
+	if !m.State.Uninitialized {
+		return code(pb.Code_ALREADY_INITIALIZED)
+	}
+	m.State.Uninitialized = false
 	return code(pb.Code_OK)
 }
 

@@ -306,6 +306,7 @@ func (p *restorePlan) applyHeader() {
 	m.State.ExpiredKept = max(m.State.ExpiredKept, header.ExpiredKept)
 	m.State.NextLease = max(m.State.NextLease, header.NextLease)
 	m.State.NextKeyspace = p.nextID
+	m.State.Uninitialized = false
 	if !m.since(3) {
 		m.State.Clock = max(m.State.Clock, header.Clock)
 	}

@@ -217,6 +217,7 @@ func (w *world) add(id string, initial map[string]string) *member {
 		ClusterAddr:       addr(id),
 		HTTPAdvertise:     "http://" + id,
 		InitialCluster:    initial,
+		AutoInit:          true,
 		Keyspace:          w.plan.space,
 		BufferMin:         bufferMin,
 		BufferMax:         bufferMax,

@@ -189,6 +189,7 @@ func (w *world) serve(p *process, cfg cluster.Config) {
 
 func (w *world) config(m *machine) cluster.Config {
 	cfg := cluster.Config{
+		AutoInit:          true,
 		NodeID:            m.id,
 		DataDir:           disk.DataDir,
 		ClusterAddr:       m.addr,

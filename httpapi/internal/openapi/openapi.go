@@ -203,6 +203,9 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 	if (r.Role == pb.Role_READ || r.Role == pb.Role_KEYS) && !access.SuitsAnyKeyspace(r.Path) {
 		codes = append(codes, "wrong_keyspace")
 	}
+	if r.NeedsInit() && !r.IsPublic() {
+		codes = append(codes, "not_initialized")
+	}
 	if r.IsLimited() {
 		codes = append(codes, "too_many_requests")
 	}

@@ -702,7 +702,7 @@ paths:
       summary: Check that a host name should have a certificate
       description: For a proxy that gets certificates on demand, such as Caddy.
       parameters: [AskedDomain]
-      x-codes: [domain_not_found, no_leader, busy, disk_full, stopped, timeout, canceled, internal]
+      x-codes: [domain_not_found, not_initialized, no_leader, busy, disk_full, stopped, timeout, canceled, internal]
       responses:
         '200':
           description: The name is the host of the base URL, or a domain.
@@ -985,6 +985,19 @@ paths:
             text/event-stream:
               schema: {type: string}
               example: "id: 11\nevent: index\ndata: {\"index\":11,\"age_ms\":0}\n\nid: 12\nevent: deleted\ndata: {\"key\":\"go-doc\",\"index\":12}\n\n"
+  /v1/cluster/init:
+    post:
+      tags: [cluster]
+      operationId: initCluster
+      x-headers: [X-Kgs-Index]
+      summary: Declare that the cluster is new
+      description: |
+        A new cluster answers `503 not_initialized` until this request or a restore succeeds. Send it once, by hand. If the cluster replaces
+        one that has lost its data, restore a backup instead, or the cluster will repeat keys.
+      parameters: [Idempotency-Key]
+      x-codes: [already_initialized]
+      responses:
+        '204': {description: The cluster is initialized.}
   /v1/cluster/nodes:
     post:
       tags: [cluster]
@@ -1751,7 +1764,7 @@ paths:
         The first of the link's `rules` that applies decides the target. A link with a password returns `password_required`, as a form for browsers.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, prefetch_refused, password_required, too_many_requests, no_leader, busy, disk_full,
+      x-codes: [internal, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, prefetch_refused, password_required, too_many_requests, not_initialized, no_leader, busy, disk_full,
         stopped, timeout, canceled, outcome_unknown]
       responses:
         '200':
@@ -1774,7 +1787,7 @@ paths:
         without one, the response has no `Location`. Nodes with `--auth off` ignore tokens and always show the target.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age, X-Kgs-Target]
-      x-codes: [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
+      x-codes: [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, not_initialized, no_leader, busy, disk_full, stopped,
         timeout, canceled, outcome_unknown]
       responses: {'301': *redirect, '302': *redirect, '307': *redirect, '308': *redirect}
     post:
@@ -1786,7 +1799,7 @@ paths:
         `method_not_allowed`.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
-      x-codes: &keptCodes [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, method_not_allowed, too_many_requests, no_leader, busy,
+      x-codes: &keptCodes [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, method_not_allowed, too_many_requests, not_initialized, no_leader, busy,
         disk_full, stopped, timeout, canceled, outcome_unknown]
       requestBody: &anyBody {description: A body of any type. The client sends it to the link's target., content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses: &keeps {'307': *redirect, '308': *redirect}
@@ -1801,7 +1814,7 @@ paths:
       description: Returns a page that shows the link's target and title, unless the link has `max_visits`. It does not count as a visit.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
+      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, not_initialized, no_leader, busy, disk_full, stopped,
         timeout, canceled]
       responses:
         '200':
@@ -1819,7 +1832,7 @@ paths:
         link and address, then one a minute; and 100 per link, then 30 a minute.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, password_required, wrong_password, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader,
+      x-codes: [internal, password_required, wrong_password, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, not_initialized, no_leader,
         busy, disk_full, stopped, timeout, canceled, outcome_unknown, body_too_slow, body_too_large, unsupported_media_type]
       requestBody:
         required: true
@@ -1850,7 +1863,7 @@ paths:
       description: Available until the link expires or is used up, also before its `not_before` and while it is paused. It does not count as a visit.
       parameters: [LinkKey, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
-      x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped, timeout, canceled]
+      x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, not_initialized, no_leader, busy, disk_full, stopped, timeout, canceled]
       responses: &qrImage
         '200':
           description: The image.

@@ -37,6 +37,30 @@ func (r Route) IsLimited() bool {
 	return strings.HasPrefix(r.Path, "/v1/") || paths.IsShlink(r.Path) && !r.IsPublic()
 }
 
+// NeedsInit reports whether an uninitialized cluster refuses the route.
+//
+// The cluster refuses reads too: if it replaces a lost cluster, "no such link" and an empty export are wrong
+// answers. And a node that has lost its disk must not accept changes of tokens or members that are meant for the
+// healthy cluster beside it.
+func (r Route) NeedsInit() bool {
+	switch r.Path {
+	case "/v1/cluster", "/v1/cluster/watch", "/v1/cluster/init", "/v1/cluster/restores", "/v1/cluster/restores/:id",
+		"/v1/tokens/self", "/v1/sign-in", "/v1/sessions", "/v1/sessions/self":
+		return false
+	case snapshotPath:
+		return r.Method == http.MethodGet
+	}
+	return r.IsLimited() || strings.HasPrefix(r.Path, "/:key")
+}
+
+const snapshotPath = "/v1/cluster/snapshot"
+
+// asksForHeader reports whether a request wants only the header of a backup. 'kgs snapshot restore' reads the
+// header of an uninitialized cluster, to warn if the restore would end a key space.
+func (r Route) asksForHeader(req *http.Request) bool {
+	return r.Path == snapshotPath && req.URL.Query().Get("only") == "header"
+}
+
 // isTraced reports whether the route has spans. Health checks and scrapes have none, because no
 // one looks for them.
 func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
@@ -45,7 +69,7 @@ func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
 // reveal secrets, which are backups and lists of voucher codes. Each page of a list is logged, because a
 // caller can begin at any cursor.
 func (r Route) isAudited() bool {
-	revealsSecrets := r.Path == "/v1/cluster/snapshot" || r.Path == "/v1/keyspaces/:name/codes"
+	revealsSecrets := r.Path == snapshotPath || r.Path == "/v1/keyspaces/:name/codes"
 	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || revealsSecrets)
 }
 

@@ -15,6 +15,7 @@
 package router
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/hashicorp/go-hclog"
@@ -36,6 +37,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
+	CheckInitialized(ctx context.Context) error
 	Machine() *fsm.Machine
 }
 

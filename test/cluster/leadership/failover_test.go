@@ -198,6 +198,8 @@ func TestADeadLeaderIsSucceededOnce(t *testing.T) {
 				return len(line), nil
 			})})
 		})
+		harness.MustTake(t, c.Node("n1"), 1) // from now on each leader leases keys, so WaitEqual awaits its followers
+
 		for range 20 {
 			leader := c.WaitLeader()
 			stood.Store(0)

@@ -143,6 +143,7 @@ func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		other := c.Followers(leader)[0]
+		harness.MustTake(t, c.Node(leader), 1) // it returns the other keys when it stops, and so has the longer log
 		disks.Fill(harness.DiskCompletelyFull, other)
 		harness.WaitDiskFull(t, c.Node(other), true)
 		c.Stop(leader)

@@ -23,6 +23,7 @@ func TestASurvivorKnowsTheTimeOfItsLastWrite(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.Kill("n3")
 		stopAll(c)
+		time.Sleep(time.Minute) // n3 closes its files in the background
 
 		if got := harness.Recover(t, c.Config("n3")).LastWrite; got.Before(before) || got.After(after) {
 			t.Errorf("LastWrite = %v, want from %v to %v", got, before, after)

@@ -1,15 +1,15 @@
 package programs
 
 // upgradeSteps are the changes that docs/CHANGELOG.md asks of a program of the last release. The test
-// applies them to the frozen programs, which never change. An example:
-//
-//	{
-//		changelog: "Set `Config.Example`",
-//		programs:  []string{"cluster", "httpapi"},
-//		old:       "cluster.Config{",
-//		new:       "cluster.Config{Example: true,",
-//	},
-var upgradeSteps = []upgradeStep{}
+// applies them to the frozen programs, which never change.
+var upgradeSteps = []upgradeStep{
+	{
+		changelog: "set `Config.AutoInit` for temporary data",
+		programs:  []string{"cluster", "httpapi"},
+		old:       "cluster.Config{",
+		new:       "cluster.Config{AutoInit: true,",
+	},
+}
 
 // upgradeStep is one edit that users must make to their programs.
 type upgradeStep struct {

@@ -250,6 +250,13 @@ func TestChart(t *testing.T) {
 		return k.exec(p, append(args, "--ca", "/etc/kgs/tls/ca.crt", "--token", token)...)
 	}
 	awaitVoters(t, 3, pods[0], kgs)
+
+	// The probes have passed, but nothing in the chart has initialized the cluster.
+	if _, err := kgs(pods[1], "keys", "take", "--timeout", "5s"); !strings.Contains(fmt.Sprint(err), "not_initialized") {
+		t.Fatalf("a key before the init: got %v, want not_initialized", err)
+	}
+	_, err = kgs(pods[1], "cluster", "init", "--timeout", "1m")
+	must(t, err)
 	if link, err := kgs(pods[1], "links", "create", "https://go.dev/", "--alias", "golang"); !strings.Contains(link, "https://s.example/golang") {
 		t.Fatalf("the link is %q, %v", link, err)
 	}

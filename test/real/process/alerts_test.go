@@ -135,7 +135,7 @@ func scrapeWhen(t *testing.T, c *proc.Cluster, condition func(samples) bool) (s 
 func serving(s samples) bool {
 	return s.sum("kgs_ready", "") == s.sum("up", "") &&
 		s.sum("kgs_leading", "") == 1 &&
-		s.sum("kgs_keys_buffered", "default") > 0
+		(s.sum("kgs_keys_buffered", "default") > 0 || s.sum("kgs_buffer_target_keys", "default") == 0) // 0 before the first request
 }
 
 func TestAlerts(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// setupHistory runs the example twice, destroys the cluster, and builds it again from a backup.
+// setupHistory runs the example twice, destroys the cluster, runs the example as a timer would, and builds the
+// cluster again from a backup.
 const setupHistory = `
 exec >output 2>&1
 set -x
@@ -26,11 +27,18 @@ describe() {
 	kgs keyspace list --timeout 1m | awk '{ print $1 }'
 }
 
-./setup.sh
+# Runs a command that must fail with the given error code.
+refused() {
+	if out=$("${@:2}" 2>&1); then return 1; fi
+	grep "$1" <<<"$out"
+}
+
+./setup.sh --new-cluster
 until kgs status --check; do sleep 0.2; done
 describe >first
 ./setup.sh
 describe | diff first -
+refused already_initialized ./setup.sh --new-cluster
 [ "$(kgs token list --timeout 1m | wc -l)" = 4 ]
 [ -z "$(find data -name 'admin.token*')" ]
 
@@ -43,6 +51,13 @@ done
 rm -r data
 
 ./start.sh
+until kgs status --timeout 1m | grep KgsNotInitialized; do sleep 0.2; done
+sed 's/--timeout 1m/--timeout 5s/' setup.sh >impatient.sh
+refused not_initialized sh ./impatient.sh
+refused not_initialized kgs keys take --keyspace orders --token-file shop.token --timeout 5s
+refused not_initialized kgs keys take --timeout 5s
+refused KgsNotInitialized kgs status --check --timeout 1m
+
 kgs snapshot restore first.backup --floor auto --yes --timeout 1m
 if kgs keyspace list --token-file monitor.token --timeout 1m; then exit 1; fi
 ./setup.sh

@@ -101,6 +101,7 @@ func formInThePast(t *testing.T, n *proc.Node, age time.Duration, requests ...*p
 		ClusterAddr:    n.Addr,
 		HTTPAdvertise:  n.URL,
 		InitialCluster: map[string]string{n.ID: n.Addr},
+		AutoInit:       true,
 		Reserved:       httpapi.Reserved,
 		Now:            func() time.Time { return time.Now().Add(-age) },
 	})

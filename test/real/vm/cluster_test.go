@@ -13,6 +13,9 @@ import (
 // run copies with their own directories.
 var units = []string{"kgs1", "kgs", "kgs3"}
 
+// clusterNodes are their HTTP addresses.
+var clusterNodes = []string{"10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080"}
+
 // addresses gives the guest's loopback the addresses of all three machines in kgs.yaml.
 const addresses = `[Unit]
 Before=network-online.target kgs1.service kgs.service kgs3.service
@@ -29,15 +32,14 @@ func (g *guest) startCluster() {
 	g.t.Helper()
 	g.configureCluster()
 	g.run("systemctl enable --now kgs-addresses kgs1 kgs kgs3")
-	g.await("cp /var/lib/kgs*/admin.token tls/")
 	g.env = "export KGS_CA=tls/ca.crt KGS_TOKEN_FILE=tls/admin.token KGS_ADDR=10.0.0.1:8080,10.0.0.3:8080"
-	g.connect("10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080")
 }
 
 // configureCluster gives three nodes the settings in the comments of the installed kgs.yaml.
 func (g *guest) configureCluster() {
 	g.t.Helper()
 	g.run("kgs tls init --dir tls --nodes n1,n2,n3 --hosts 10.0.0.1,10.0.0.2,10.0.0.3")
+	g.run("kgs token generate >tls/admin.token")
 	example := g.run(`sed -n '/^#node-id/,$s/^#//p' /etc/kgs/kgs.yaml`)
 	service := g.run("cat /usr/lib/systemd/system/kgs.service")
 	for i, unit := range units {
@@ -47,7 +49,7 @@ func (g *guest) configureCluster() {
 			"kgs.service", unit+".service", "/etc/kgs", "/etc/"+unit, "/lib/kgs", "/lib/"+unit, "Directory=kgs", "Directory="+unit,
 		).Replace
 		g.write("/etc/"+unit+"/kgs.yaml", adapt(example)+"\n")
-		g.run(fmt.Sprintf("install -D -m 600 -t /etc/%s/tls tls/ca.crt tls/%s.*", unit, id))
+		g.run(fmt.Sprintf("install -D -m 600 -t /etc/%s/tls tls/ca.crt tls/admin.token tls/%s.*", unit, id))
 		if unit != "kgs" {
 			g.write("/etc/systemd/system/"+unit+".service", adapt(service))
 		}
@@ -72,7 +74,7 @@ func testReplace(g *guest) {
 	g.damage()
 	// As on the first node of a cluster that has grown: without its data, it could form a second cluster.
 	g.run("sed -i 's/^initial-cluster:.*/initial-cluster: n2=10.0.0.2:9080/' /etc/kgs/kgs.yaml")
-	replace := procedure(g.t, "kgs.service", "has lost its data")
+	replace := procedure(g.t, "kgs.service", "n2 has lost its data")
 	g.expectFailure("unset KGS_TOKEN_FILE\nset +e\n"+replace, "token")
 	g.run("ls /var/lib/kgs/raft/log/*.wal") // a refusal stops the procedure before it deletes anything
 	g.run(replace)
@@ -108,6 +110,7 @@ func testLostMajority(g *guest) {
 func testUpgrade(g *guest) {
 	g.run("dpkg --purge kgs; dpkg -i released.deb")
 	g.startCluster()
+	g.connect(clusterNodes...) // this release needs no init, and its cluster needs none after the upgrade
 	const state = "cat /etc/kgs/kgs.yaml; systemctl is-enabled kgs; " + mainPID
 	before := g.run(state)
 	g.run("apt install -y ./kgs.deb")

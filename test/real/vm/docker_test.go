@@ -5,6 +5,8 @@ package vm
 import (
 	"regexp"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const (
@@ -33,8 +35,11 @@ func testImage(g *guest) {
 	// The page says that the node writes only to its volume.
 	start = strings.NewReplacer("docker run", "docker run --read-only", "bin/release/", "").Replace(start)
 	g.run(start)
-	g.connect("127.0.0.1:8080")
 	g.await(healthy + "1")
+	const initialize = "docker exec kgs /kgs cluster init --timeout 1m"
+	check.Contains(g.t, read(g.t, "docs/releases.md"), initialize)
+	g.run(patiently(initialize))
+	g.connect("127.0.0.1:8080")
 	g.expect("docker top kgs -o pid,uid", `\s65532$`)
 	g.expect("docker exec kgs /kgs keys take", `^\w{6}$`)
 
@@ -59,6 +64,7 @@ func testCompose(g *guest) {
 
 	g.env = procedure(g.t, "compose.yaml", "To be their admin")
 	g.await(healthy + "3")
+	g.run(initCommand(g.t, "compose.yaml"))
 	g.connect("127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082")
 	g.awaitCheck()
 
@@ -74,11 +80,12 @@ func testCompose(g *guest) {
 	g.checkCluster()
 
 	g.run(compose + "stop n2; shred -n 1 /var/lib/docker/volumes/kgs_n2/_data/raft/log/*.wal; " + compose + "start n2")
-	g.run(procedure(g.t, "compose.yaml", "has lost its data"))
+	g.run(procedure(g.t, "compose.yaml", "n2 has lost its data"))
 	g.awaitReady(2)
 	g.checkCluster()
 
 	testComposeLostMajority(g)
+	g.loseAllData(compose + "down --volumes && " + compose + "up -d")
 
 	// New containers get the old volumes. Like an installation of 0.12.0, they have no ADMIN_TOKEN_FILE.
 	g.run(compose + "down && rm deploy/.env && " + compose + "up -d")

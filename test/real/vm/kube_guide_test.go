@@ -16,6 +16,7 @@ const kubeGuide = "docs/guides/kubernetes.md"
 var testedBlocks = map[string]int{
 	"Install":             1,
 	"Prepare your shell":  1,
+	"Initialize":          1,
 	"Test the failover":   1,
 	"Upgrade":             2,
 	"Refusals":            2,

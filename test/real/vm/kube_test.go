@@ -48,6 +48,7 @@ kgs() {
 //   - refusals: Stops kgs-2 with a wrong setting. Repairs it by a rollback past a refused revision, and by an
 //     upgrade that is refused without --no-hooks. No request may fail.
 //   - reinstall: Uninstalls, and installs on the same volumes.
+//   - total-loss: Installs again without the volumes. Nobody gets a key until the restore.
 //   - resize: Grows to five, is refused a rollback, shrinks, and grows again. The first three pods never
 //     restart. No request may fail.
 //
@@ -85,6 +86,7 @@ func TestKube(t *testing.T) {
 		{"recover", testLostVolumes},
 		{"refusals", testFailedUpgrades},
 		{"reinstall", testReinstall},
+		{"total-loss", testChartAfterTotalLoss},
 		{"resize", testResize}, // last, because it leaves five nodes
 	} {
 		aborted := false
@@ -125,6 +127,7 @@ func (k *kube) install() {
 	k.setClock()
 	k.follow("Install", 1)
 	k.follow("Prepare your shell", 1)
+	k.admin(patiently(blocksOf(k.t, kubeGuide, "sh")["Initialize"][0]))
 	k.check(3)
 }
 
@@ -319,10 +322,18 @@ func testEviction(k *kube) {
 	})
 }
 
-func testReinstall(k *kube) {
+// helmInstall is the last command of the guide's installation.
+const helmInstall = "helm install kgs bin/release/kgs-[0-9]*.tgz --values values.yaml --wait --timeout 15m"
+
+func (k *kube) uninstall() {
+	k.t.Helper()
 	k.follow("Uninstall", 1)
 	k.admin("kubectl wait pods -l app=kgs --for delete --timeout 10m")
-	k.admin("helm install kgs bin/release/kgs-[0-9]*.tgz --values values.yaml --wait --timeout 15m")
+}
+
+func testReinstall(k *kube) {
+	k.uninstall()
+	k.admin(helmInstall)
 	k.check(3)
 }
 

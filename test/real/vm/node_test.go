@@ -26,6 +26,7 @@ func testPackage(g *guest) {
 	g.run("rm /etc/kgs/kgs.env; rmdir /etc/kgs/tls") // both are optional
 
 	g.run("systemctl enable --now kgs && curl -fsS localhost:8080/livez")
+	g.run(initCommand(g.t, "kgs.service"))
 	g.connect("127.0.0.1:8080")
 	g.expect("kgs keys take", `^\w{6}$`)
 	g.run("kgs links create https://go.dev/ --alias golang")
@@ -71,6 +72,7 @@ END`)
 	g.run("systemctl start kgs")
 	g.await("test -s /var/lib/kgs/admin.token")
 	g.env = "export KGS_CA=/etc/kgs/tls/ca.crt KGS_TOKEN_FILE=/var/lib/kgs/admin.token"
+	g.run(initCommand(g.t, "kgs.service") + " --addr https://127.0.0.1:443")
 	g.connect("127.0.0.1:443")
 	g.expect("stat -c '%U %a' /etc/kgs/tls /etc/kgs/tls/n1.key", "^root 700\nroot 600$")
 	g.expectFailure("curl -fsS --cacert $KGS_CA -X POST https://localhost/v1/keys", "401")

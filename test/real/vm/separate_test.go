@@ -32,12 +32,14 @@ func TestVMKnowsTheRunbook(t *testing.T) {
 func testSeparateClusters(g *guest) {
 	g.install()
 	g.configureCluster()
+	g.run("sed -i /^admin-token-file/d /etc/kgs{1,,3}/kgs.yaml") // each cluster gets a token of its own
 	for i, unit := range units {
 		g.write("/etc/"+unit+"/kgs.env", fmt.Sprintf("KGS_INITIAL_CLUSTER=n%d=10.0.0.%[1]d:9080\n", i+1))
 	}
 	g.run("systemctl enable --now kgs-addresses kgs1 kgs kgs3")
 	for i, unit := range units {
 		g.await(fmt.Sprintf("test -s /var/lib/%s/admin.token && cp /var/lib/%[1]s/admin.token n%d.token", unit, i+1))
+		g.run(initCommand(g.t, "kgs.service") + fmt.Sprintf(" --addr %s --ca tls/ca.crt --token-file n%d.token", clusterNodes[i], i+1))
 	}
 	g.run("rm /etc/kgs{1,,3}/kgs.env; systemctl restart kgs1 kgs kgs3")
 
@@ -60,7 +62,7 @@ func testSeparateClusters(g *guest) {
 	g.run(emptyNode)
 	g.run(strings.NewReplacer("kgs.env", "kgs.env", "kgs", "kgs3").Replace(emptyNode))
 
-	g.connect("10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080")
+	g.connect(clusterNodes...)
 	g.awaitCheck()
 	g.await("kgs cluster check" + all)
 	g.expect("kgs keys inspect $(cat n2.keys)", "excluded")

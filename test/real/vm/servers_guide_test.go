@@ -50,12 +50,13 @@ kgs() {
 // A new block of commands needs a place in testServers.
 func TestVMKnowsThePrivateGuide(t *testing.T) {
 	total := 0
-	for i, want := range []int{1, 1, 2, 1, 1, 1, 0, 3, 1, 1, 1} {
+	for i, want := range []int{1, 1, 2, 1, 2, 1, 0, 3, 1, 1, 1} {
 		check.Equal(t, strings.Count(sectionOfStep(t, i+1), "```sh"), want)
 		total += want
 	}
 	check.Equal(t, strings.Count(read(t, privateGuide), "```sh"), total)
 	check.Equal(t, len(blocksOf(t, programsPage, "sh")[programsHeading]), 3)
+	commandsOfStep5(t)
 }
 
 func sectionOfStep(t *testing.T, number int) string {
@@ -116,7 +117,19 @@ func (s *site) installAsPrinted() {
 	for _, number := range []int{1, 3, 4} {
 		s.admin(guideStep(s.t, number))
 	}
-	s.awaitSuccess(guideStep(s.t, 5)) // a script is faster than a reader
+
+	variables, initialize, status := commandsOfStep5(s.t)
+	s.admin(variables + patiently(initialize))
+	s.awaitSuccess(status) // a script is faster than a reader
+}
+
+// commandsOfStep5 splits that step, because its init must run only once.
+func commandsOfStep5(t *testing.T) (variables, initialize, status string) {
+	t.Helper()
+	initialize = "kgs cluster init --timeout 1m\n"
+	variables, status, found := strings.Cut(guideStep(t, 5), initialize)
+	check.Equal(t, found, true)
+	return variables, initialize, status
 }
 
 // enableFirewalls closes all ports of new servers but that of ssh.
@@ -178,7 +191,8 @@ func testNewMachineAtNewAddress(s *site) {
 	setup, _, _ := strings.Cut(guideStep(s.t, 4), "setup n1")
 	s.admin(moved(setup) + quoted(s.t, "setup n2 10.0.0.4"))
 	s.replaceSecondNode()
-	s.awaitSuccess(moved(guideStep(s.t, 5)))
+	variables, _, status := commandsOfStep5(s.t)
+	s.awaitSuccess(moved(variables) + status)
 }
 
 // swapSecondServer destroys the server of n2, and boots a new one at 10.0.0.n.

@@ -30,13 +30,15 @@ const (
 //   - node/backups, node/repair: Restores a scheduled and a manual backup; repairs the only node.
 //   - cluster/rejoin, cluster/replace, cluster/lost-majority: Follows these procedures on three nodes with
 //     TLS and tokens.
+//   - cluster/total-loss: Wipes all three nodes, and installs the package again. Nobody gets a key until the
+//     restore.
 //   - separate: Starts three nodes as separate clusters, sees the checks fail, and makes them one.
 //   - node/power-cut, cluster/power-cut: Kills QEMU while clients write, and boots again.
 //   - node/unsynced: Does the same with a node whose syncs do nothing. It must lose links, which shows that a
 //     missing sync is noticed.
 //   - image: Runs the documented container read-only, with its health check, an import and a restore.
-//   - compose: Starts three containers, kills one, replaces it, recovers from a lost majority, and recreates
-//     all.
+//   - compose: Starts three containers, kills one, replaces it, recovers from a lost majority, restores a
+//     backup after the loss of all volumes, and recreates all containers.
 //   - upgrade: Upgrades three nodes from the package of the newest release, under load. No request may fail.
 func TestVM(t *testing.T) {
 	if os.Getenv(isolatedDirVariable) != "" {
@@ -79,6 +81,7 @@ type subtest struct {
 func testNode(g *guest) {
 	g.install()
 	g.run("systemctl enable --now kgs")
+	g.run(initCommand(g.t, "kgs.service"))
 	g.connect("127.0.0.1:8080")
 	g.runInTurn([]subtest{
 		{"backups", testBackups},
@@ -91,8 +94,11 @@ func testNode(g *guest) {
 func testCluster(g *guest) {
 	g.install()
 	g.startCluster()
+	g.run(initCommand(g.t, "kgs.service"))
+	g.connect(clusterNodes...)
 	g.runInTurn([]subtest{
 		{"power-cut", testPowerCut},
+		{"total-loss", testPackageAfterTotalLoss}, // before replace, which changes the settings of n2
 		{"rejoin", testRejoin},
 		{"replace", testReplace},
 		{"lost-majority", testLostMajority},

@@ -159,6 +159,7 @@ func (a *admin) count(name string) { a.locked(func() { a.result.Mistakes[name]++
 func (a *admin) form(least int) {
 	heartbeat := []time.Duration{300 * time.Millisecond, cluster.DefaultHeartbeat}[a.random.IntN(2)]
 	a.defaults = cluster.Config{
+		AutoInit:  true,
 		Heartbeat: heartbeat,
 		Election:  heartbeat,
 		BufferMin: bufferKeys,

@@ -106,6 +106,7 @@ func (c *Cluster) Config(id string) cluster.Config {
 		DataDir:        c.Dir(id),
 		ClusterAddr:    Addr(id),
 		InitialCluster: c.initial,
+		AutoInit:       true,
 		HTTPAdvertise:  "http://" + id + ":8080",
 		BufferMin:      500,
 		BufferMax:      4000,

@@ -173,6 +173,22 @@ func (n *Node) WaitReady(d time.Duration) {
 	})
 }
 
+// WaitUninitialized waits until the node would be ready if its cluster were initialized.
+func (n *Node) WaitUninitialized() {
+	n.cluster.tb.Helper()
+	check.Until(n.cluster.tb, check.Patience, func() (bool, string) {
+		response, err := n.cluster.web.Get(n.URL + "/readyz?verbose")
+		if err != nil {
+			return false, fmt.Sprintf("%s: %v\n%s", n.ID, err, n.Output)
+		}
+		defer response.Body.Close()
+
+		body, _ := io.ReadAll(response.Body)
+		lacksOnlyInit := bytes.Count(body, []byte("[-]")) == 1 && bytes.Contains(body, []byte("[-]initialized "))
+		return lacksOnlyInit, fmt.Sprintf("%s: %s\n%s", n.ID, body, n.Output)
+	})
+}
+
 // Output keeps the latest 64 KiB that a process has written, for the test's log.
 type Output struct {
 	mu       sync.Mutex

@@ -80,6 +80,8 @@ type Layout struct {
 	TLS   bool     // use TLS between nodes and for clients
 	Names []string // further hosts in all certificates
 	Debug bool     // nodes on loopback serve profiles
+	// Uninitialized leaves out --auto-init. Start then waits only until each node has joined the cluster.
+	Uninitialized bool
 	// Binary is used by the initial members; "" means the one built from this tree. Join uses the
 	// latter.
 	Binary string
@@ -139,16 +141,43 @@ func (l Layout) Start(tb testing.TB) *Cluster {
 		}
 		initial = append(initial, node.ID+"="+addr)
 	}
+	var autoInit []string
+	if !l.Uninitialized {
+		autoInit = autoInitArgs(tb, l.Binary)
+	}
 	for _, node := range c.Nodes {
-		node.Args = slices.Concat([]string{"--initial-cluster", strings.Join(initial, ",")}, node.Args, l.argsOf(node.ID))
+		node.Args = slices.Concat([]string{"--initial-cluster", strings.Join(initial, ",")}, node.Args, autoInit, l.argsOf(node.ID))
 		node.Binary = l.Binary
 		node.Start()
 	}
 	for _, node := range c.Nodes {
-		node.WaitReady(check.Patience)
+		if l.Uninitialized {
+			node.WaitUninitialized()
+		} else {
+			node.WaitReady(check.Patience)
+		}
 	}
 	c.awaitCommands()
 	return c
+}
+
+// autoInitArgs returns the arguments with which a build of kgs serves without 'kgs cluster init'. "" is the build of
+// this tree. Releases before 0.14.0 need none.
+func autoInitArgs(tb testing.TB, binary string) []string {
+	tb.Helper()
+	const flag = "--auto-init"
+	if binary == "" {
+		return []string{flag}
+	}
+
+	help, err := exec.Command(binary, "serve", "--help").CombinedOutput()
+	if err != nil {
+		tb.Fatalf("%s serve --help: %v\n%s", binary, err, help)
+	}
+	if !strings.Contains(string(help), flag) {
+		return nil
+	}
+	return []string{flag}
 }
 
 func (l Layout) argsOf(id string) []string {

@@ -75,6 +75,9 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 {
 		return oneIf(!slices.ContainsFunc(s.Health.Ready(), func(c health.Check) bool { return !c.OK }))
 	})
+	gauge("uninitialized", "1 while the cluster waits for a restore or for kgs cluster init.", func() float64 {
+		return oneIf(s.Dir.Machine.Uninitialized())
+	})
 	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(s.Leadership.Serves()) })
 	gauge("leader_known", "1 while this node knows of a leader.", func() float64 {
 		return oneIf(s.Router.Current().ID != "")

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
@@ -165,6 +166,10 @@ func (m *Monitor) Ready() []Check {
 		}, m.checkCommits())
 	case leader != "" && !leading:
 		checks = append(checks, m.checkContact(leader))
+	}
+
+	if m.Machine.Uninitialized() {
+		checks = append(checks, Check{Name: "initialized", Detail: failure.ErrNotInitialized.Error()})
 	}
 
 	return checks
@@ -347,6 +352,7 @@ func verdict(checks []Check) (fault, stall string) {
 	for _, c := range checks {
 		switch {
 		case c.OK:
+		case c.Name == "initialized": // the cluster waits for an admin, and the node is healthy
 		case c.Name == "node" || c.Name == "clock":
 			fault = cmp.Or(fault, c.fullDetail())
 		case c.Name == "disk":

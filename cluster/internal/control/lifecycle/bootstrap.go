@@ -98,8 +98,7 @@ func (l *Loop) surveyInitial() survey {
 			s.unready = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet",
 				id, addr, c.status.ClusterId)
 		case c.status.InitialCluster != l.InitialList:
-			s.misconfigured = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list",
-				id, c.status.InitialCluster, l.InitialList)
+			s.misconfigured = explainTerms(id, c.status.InitialCluster, l.InitialList)
 		default:
 			s.founders = append(s.founders, &pb.Node{Id: id, DiskId: c.status.Disk, Cluster: addr})
 		}

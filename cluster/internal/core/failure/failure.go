@@ -31,6 +31,10 @@ var (
 	ErrRevoked     = errors.New("the token was revoked, or has expired")
 	ErrUnknownNode = errors.New("no such node")
 	ErrStopped     = errors.New("the node is stopping")
+
+	// The restore comes first, because an admin who tries the first advice must not repeat keys.
+	ErrNotInitialized = errors.New("the cluster is not initialized: if it replaces a cluster that has lost its data, " +
+		"run 'kgs snapshot restore FILE'; only if it is new, run 'kgs cluster init'")
 )
 
 var (

@@ -34,6 +34,7 @@ var wireErrors = []error{
 	20: ErrClock,
 	21: fsm.ErrNodeBarred,
 	22: fsm.ErrKeyspaceRetired,
+	23: ErrNotInitialized,
 }
 
 // Code returns the number that identifies err in an RPC, or 0 if it has none. FromCode turns it

@@ -276,16 +276,18 @@ func TestAnUnissuedLeaseIsGivenUpOnACompletelyFullDisk(t *testing.T) {
 	})
 }
 
-func TestTheSealIsBrokenBeforeTheFirstKey(t *testing.T) {
+func TestNoKeyIsLeasedBeforeTheFirstRequest(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
+		c.awaitsRequest = true
 		n := c.leader(1)
-		if _, ok := n.TakeBuffered("", 1); ok || c.row().Seal != pb.Keyspace_SEALED {
-			t.Errorf("with a full buffer: the seal is %v, a key at once: %t; want SEALED and no key", c.row().Seal, ok)
-		}
+		time.Sleep(time.Minute)
+		check.Equal(t, c.row().Used, 0)
+
 		n.take(1)
-		if _, ok := n.TakeBuffered("", 1); !ok || fsm.MaySeal(c.row()) {
-			t.Errorf("after the first key: the seal is %v, a key at once: %t; want a broken seal and a key", c.row().Seal, ok)
-		}
+		n.end()
+
+		// Later leaders fill their buffers at once.
+		check.Equal(t, c.leader(2).stats().Available, bufferKeys)
 	})
 }
 

@@ -112,7 +112,6 @@ func (is *Issuer) leaseForBuffer(ctx context.Context, space string, b *keybuf.Bu
 		Keyspace:  space,
 		Count:     is.limitToOlderTier(space, count),
 		HandedOut: handedOut,
-		Sealed:    is.sealsLease(space),
 	}
 	result, err := is.leaseKeys(ctx, b, op, acceptFewer)
 	if errors.Is(err, fsm.ErrKeyspaceExhausted) {

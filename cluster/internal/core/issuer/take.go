@@ -72,11 +72,10 @@ func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int
 	return b.LendRemaining(loan, count)
 }
 
-// takeBuffered takes keys if this node leads and its buffer has them. It never waits, so it also
-// reports false if the seal must be broken first, which takes a log entry.
+// takeBuffered takes keys if this node leads and its buffer has them. It never waits.
 func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []keybuf.Grant, ok bool) {
 	b, err := is.bufferToTakeFrom(space)
-	if err != nil || is.mustBreakSeal(space) {
+	if err != nil {
 		return nil, false
 	}
 
@@ -93,11 +92,6 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 		return nil, err
 	}
 
-	if is.mustBreakSeal(space) {
-		if err := is.breakSeal(ctx); err != nil {
-			return nil, err
-		}
-	}
 	// The buffer stops leasing once the key space has run out. Each request checks whether another
 	// lease is worth trying.
 	if b.Exhausted() {

@@ -314,9 +314,9 @@ func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
 		entry.Commands = append(entry.Commands, c.Commands...)
 	}
 
-	// The command that switches to a newer command set is alone in its entry. That entry's Version must
-	// already be the new command set.
-	if len(entry.Commands) == 1 {
+	// The command that switches to a newer command set is alone in its entry, or founds an uninitialized
+	// cluster. That entry's Version must already be the new command set.
+	if len(entry.Commands) == 1 || entry.Commands[0].GetInitCluster().GetUninitialized() {
 		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0]))
 	}
 	return entry

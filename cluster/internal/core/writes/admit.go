@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -24,6 +25,10 @@ func (l *Leader) admit(cmd *pb.Command, size int) error {
 	// its state may be newer than the leader's.
 	if err := propose.CheckSupported(l.Machine, cmd); err != nil {
 		return err
+	}
+
+	if l.Machine.Uninitialized() && fsm.NeedsInit(cmd) {
+		return failure.ErrNotInitialized
 	}
 
 	// A token may always revoke itself, so that a retry of that request is not refused.

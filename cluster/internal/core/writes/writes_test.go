@@ -74,7 +74,7 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 			Now:        time.Now,
 			CheckWrite: func(context.Context) error { return n.refusal },
 		})
-		if _, err := n.WriteOne(t.Context(), create("")); err != nil { // breaks the seal
+		if _, err := n.WriteOne(t.Context(), create("")); err != nil { // fills the buffer
 			t.Fatal(err)
 		}
 		test(t, n)

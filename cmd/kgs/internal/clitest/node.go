@@ -22,6 +22,7 @@ func ServeArgs(t *testing.T, dir string, more ...string) []string {
 		"--http-addr", ports.Reserve(t), "--cluster-addr", addr, "--initial-cluster", "n1=" + addr,
 		"--heartbeat", "20ms", // the node waits this long before it elects itself
 		"--buffer-min", "1000",
+		"--auto-init",
 	}, more...)
 }
 

@@ -155,7 +155,12 @@ func (c current) refuseUnrelated(h *pb.BackupHeader) *pb.Result {
 	if c.uses(cmdset.RelatedBackups) {
 		reason = "this cluster's key spaces have other secrets, and it is no longer empty: it has had links, keys or a restore"
 	}
-	return refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but %s; form a new cluster for it", h.ClusterId, reason)
+
+	refused := refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but %s; form a new cluster for it", h.ClusterId, reason)
+	if c.uses(cmdset.Founding) {
+		refused.Detail += "; if programs took keys from this cluster, pass those keys to 'kgs keys exclude' after the restore, or they can be issued again"
+	}
+	return refused
 }
 
 func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {

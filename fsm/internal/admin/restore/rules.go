@@ -111,6 +111,7 @@ func (e *edit) finishMeta(t store.Table) {
 
 	state.NextLease = max(state.NextLease, h.NextLease)
 	state.NextKeyspace = e.nextKeyspace
+	state.Uninitialized = false
 	state.Links, state.DomainLinks = h.Links, h.DomainLinks
 	state.ExpiredKept = retention.Restored(state, h)
 	state.IdempotencyRecords = e.records

@@ -56,6 +56,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		return c.Join(ctx, client.NewNode{ID: "n4", Cluster: "h:1"})
 	},
 	"Remove":   func(ctx context.Context, c *client.Client) error { return c.Remove(ctx, "n4", false) },
+	"Init":     func(ctx context.Context, c *client.Client) error { return c.Init(ctx) },
 	"Readmit":  func(ctx context.Context, c *client.Client) error { return c.Readmit(ctx, "n4") },
 	"Transfer": func(ctx context.Context, c *client.Client) error { return second(c.Transfer(ctx, "")) },
 	"SetClock": func(ctx context.Context, c *client.Client) error { return second(c.SetClock(ctx)) },
@@ -258,18 +259,19 @@ var methods = map[string]func(context.Context, *client.Client) error{
 // refusals lists the methods that a healthy node refuses, by the code of its answer. They run in
 // any order, so they name things that never exist.
 var refusals = map[string][]string{
-	"code_mistyped":     {"RevokeCode", "Redeem", "Undo"},
-	"domain_not_found":  {"UpdateDomain", "DeleteDomain"},
-	"invalid_backup":    {"Restore", "StartRestore"},
-	"invalid_receipt":   {"Return"},
-	"link_not_found":    {"DeleteLinkIfVersion"},
-	"node_not_found":    {"Readmit", "Remove"},
-	"not_supported":     {"RetryCertificate"},
-	"refused":           {"Transfer", "Join"},
-	"restore_not_found": {"RestoreJob", "WaitRestore", "CancelRestore"},
-	"take_not_found":    {"UpdateTake", "RevokeTake"},
-	"token_not_found":   {"RevokeToken"},
-	"webhook_not_found": {"Webhook", "UpdateWebhook", "DeleteWebhook", "TestWebhook", "DiscardWebhookBacklog", "RotateWebhookSecret"},
+	"already_initialized": {"Init"},
+	"code_mistyped":       {"RevokeCode", "Redeem", "Undo"},
+	"domain_not_found":    {"UpdateDomain", "DeleteDomain"},
+	"invalid_backup":      {"Restore", "StartRestore"},
+	"invalid_receipt":     {"Return"},
+	"link_not_found":      {"DeleteLinkIfVersion"},
+	"node_not_found":      {"Readmit", "Remove"},
+	"not_supported":       {"RetryCertificate"},
+	"refused":             {"Transfer", "Join"},
+	"restore_not_found":   {"RestoreJob", "WaitRestore", "CancelRestore"},
+	"take_not_found":      {"UpdateTake", "RevokeTake"},
+	"token_not_found":     {"RevokeToken"},
+	"webhook_not_found":   {"Webhook", "UpdateWebhook", "DeleteWebhook", "TestWebhook", "DiscardWebhookBacklog", "RotateWebhookSecret"},
 }
 
 // try calls a method, and returns nil if it gets the answer of a healthy node.

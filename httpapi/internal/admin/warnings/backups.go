@@ -40,7 +40,10 @@ func (l *List) checkBackups(f Facts) {
 		})
 	}
 
-	l.checkBackupAge(f)
+	// An uninitialized cluster writes no backups.
+	if !f.Status.Uninitialized {
+		l.checkBackupAge(f)
+	}
 }
 
 // checkBackupAge also finds a backup that hangs, and so never fails. It judges each node by its own

@@ -8,6 +8,20 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
+// checkInitialized warns while the cluster waits for an admin. The command only explains, because an admin
+// who runs 'kgs cluster init' without thinking can make the cluster repeat keys.
+func (l *List) checkInitialized(f Facts) {
+	if !f.Status.Uninitialized {
+		return
+	}
+	l.add(inStatus, client.Warning{
+		Name:         notInitialized,
+		Message:      cluster.ErrNotInitialized.Error(),
+		Command:      "kgs help cluster init",
+		RequestsFail: true,
+	})
+}
+
 // checkOtherClusters warns about each node whose settings name a node of another cluster.
 func (l *List) checkOtherClusters(f Facts) {
 	const message = "the settings of %s name another cluster (%s), which can issue the same keys: keep only one, or correct initial-cluster or join"

@@ -23,6 +23,7 @@ import (
 // The names of the warnings. They are part of the API.
 const (
 	noLeader           = "KgsNoLeader"
+	notInitialized     = "KgsNotInitialized"
 	otherSide          = "KgsOtherSide"
 	otherCluster       = "KgsOtherCluster"
 	diverged           = "KgsDiverged"
@@ -56,7 +57,7 @@ const (
 
 // byUrgency is the order of the list. The names of critical alerts come first.
 var byUrgency = []string{
-	noLeader, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost,
+	noLeader, notInitialized, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost,
 	certificateExpired, nodeOpen,
 
 	nodeDown, nodeNotReady, peerCallsFail, tooFewVoters, keysNearlyExhausted, diskDamaged, diskLow,
@@ -107,6 +108,7 @@ type warning struct {
 func Find(f Facts) List {
 	var l List
 	l.checkMembers(f)
+	l.checkInitialized(f)
 	l.checkOtherClusters(f)
 	l.checkVoters(f)
 	l.checkDisks(f)

@@ -150,12 +150,13 @@ var bidiControls = regexp.MustCompile(`[\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 // pageTexts replace the details of a problem on its page. They never repeat the URL, because
 // its author could use it to mislead readers.
 var pageTexts = map[*problem.Kind]string{
-	problem.NotFound:     "There is no page at this address.",
-	problem.LinkNotFound: "It may have been deleted or mistyped. Upper and lower case matter.",
-	problem.LinkNotYet:   "Try again later.",
-	problem.LinkPaused:   "Its owner has switched it off for now. Try again later.",
-	problem.LinkExpired:  "Ask the person who sent you the link for a new one.",
-	problem.LinkUsedUp:   "It could only be used a limited number of times. Ask the person who sent you the link for a new one.",
+	problem.NotFound:       "There is no page at this address.",
+	problem.LinkNotFound:   "It may have been deleted or mistyped. Upper and lower case matter.",
+	problem.NotInitialized: "This service is being set up or repaired. Try again later.",
+	problem.LinkNotYet:     "Try again later.",
+	problem.LinkPaused:     "Its owner has switched it off for now. Try again later.",
+	problem.LinkExpired:    "Ask the person who sent you the link for a new one.",
+	problem.LinkUsedUp:     "It could only be used a limited number of times. Ask the person who sent you the link for a new one.",
 }
 
 // AppendProblemPage writes a problem as an HTML page, and sets the page's policy. err is the

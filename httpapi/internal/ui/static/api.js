@@ -84,7 +84,7 @@ export async function getIndexed(path, { signal, building }) {
   }
 }
 
-const temporary = ({ status, code }) => code === "too_many_requests" || ([0, 502, 503, 504].includes(status) && code !== "index_building");
+const temporary = ({ status, code }) => code === "too_many_requests" || ([0, 502, 503, 504].includes(status) && !["index_building", "not_initialized"].includes(code));
 
 async function retry(attempt, pauses) {
   for (const ms of pauses) {

@@ -1,4 +1,4 @@
-// The health indicator in the header, and the banner about a lost connection or majority.
+// The health indicator in the header, and the banner about a lost connection or majority, or a missing init.
 import { condition, isLed, note, spare } from "./cluster.js";
 import { $, h, put, render } from "./dom.js";
 import { clock, plural } from "./format.js";
@@ -10,6 +10,8 @@ let lostAt = null;
 
 const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 0 && !isLed(known.cluster.nodes, known.cluster.leader);
 
+const awaitsInit = () => Boolean(known.cluster?.warnings?.some((w) => w.name === "KgsNotInitialized"));
+
 // readLevel returns the query parameters for a read. Without a majority, the node can still show its own state.
 export const readLevel = () => (noMajority() ? { consistency: "local" } : {});
 
@@ -18,6 +20,7 @@ export const knowsCommands = (version) => !(known.cluster?.commands < version);
 
 export function updateHealth(news) {
   const before = noMajority();
+  const awaitedInit = awaitsInit();
   const commands = known.cluster?.commands;
   Object.assign(known, news);
   const [state, text] = assess(known);
@@ -31,12 +34,13 @@ export function updateHealth(news) {
   lostAt = lost ? (lostAt ?? new Date()) : null;
   document.body.classList.toggle("stale", lost);
   updateMajority(known.connection === "live" ? known.cluster : null);
-  $("banner").hidden = !lost && !isMajorityLost();
+  $("banner").hidden = !lost && !isMajorityLost() && !awaitsInit();
+  if (awaitsInit()) drawMissingInit();
   if (lost) drawLostConnection(known);
   if (isMajorityLost()) drawLostMajority(known);
   if (back) note("connected to the cluster again");
   const hasSwitched = commands && known.cluster?.commands > commands;
-  if (back || before !== noMajority() || hasSwitched) refresh();
+  if (back || before !== noMajority() || hasSwitched || awaitedInit !== awaitsInit()) refresh();
 }
 
 // assess sums up the cluster's status. It is "bad" only if requests fail now. In the text, nodes come before warnings.
@@ -45,6 +49,7 @@ function assess({ connection, cluster }) {
   if (connection === "wait") return ["unknown", "Not signed in"];
   if (!cluster) return ["unknown", "Connecting"];
   if (noMajority()) return ["bad", "No majority"];
+  if (awaitsInit()) return ["bad", "Not initialized"];
 
   const sick = cluster.nodes.filter((n) => !n.healthy);
   const state = cluster.warnings?.some((w) => w.requests_fail) ? "bad" : "tight";
@@ -53,6 +58,13 @@ function assess({ connection, cluster }) {
   if (!cluster.leader) return [state, "Election"];
   if (cluster.warnings?.length) return [state, plural(cluster.warnings.length, "warning")];
   return ["good", "Healthy"];
+}
+
+// The banner has no button, because an init by mistake can make the cluster repeat keys.
+function drawMissingInit() {
+  render($("banner"),
+    h("strong", {}, "Not initialized."), " This cluster serves no keys and no links yet. If it replaces a cluster that has lost its data, run ",
+    h("code", {}, "kgs snapshot restore"), ". Only if it is new, run ", h("code", {}, "kgs cluster init"), ".");
 }
 
 function drawLostMajority({ cluster, node }) {

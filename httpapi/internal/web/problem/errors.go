@@ -44,6 +44,7 @@ var otherErrors = []errorRow{
 
 	{cluster.ErrNoLeader, NoLeader},
 	{cluster.ErrNotLeader, NoLeader},
+	{cluster.ErrNotInitialized, NotInitialized},
 	{cluster.ErrBusy, Busy},
 	{cluster.ErrDiskFull, DiskFull},
 	{cluster.ErrClock, WrongClock},
@@ -87,6 +88,10 @@ func (r errorRow) problem(err error) *Error {
 	fact, _, _ := strings.Cut(stored, ";") // advice may follow
 
 	switch r.kind {
+	case NotInitialized:
+		_, p.Detail, _ = strings.Cut(r.err.Error(), ": ") // the title has the first part
+	case AlreadyInitialized:
+		p.Detail = "keep this step out of anything that runs again, because after a loss of data it would let the cluster repeat keys"
 	case DomainNotFound, DomainExists:
 		p.Domain = fact
 	case IdempotencyMismatch:

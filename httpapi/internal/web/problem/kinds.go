@@ -117,6 +117,8 @@ var (
 	TooManyKeyspaces = kindOf(fsm.ErrTooManyKeyspaces, http.StatusConflict, "too_many_keyspaces")
 	WrongCluster     = newKind(http.StatusConflict, "wrong_cluster", "The node belongs to another cluster")
 
+	AlreadyInitialized = kindOf(fsm.ErrAlreadyInitialized, http.StatusConflict, "already_initialized")
+
 	WebhookExists   = kindOf(fsm.ErrWebhookExists, http.StatusConflict, "webhook_exists")
 	TooManyWebhooks = kindOf(fsm.ErrTooManyWebhooks, http.StatusConflict, "too_many_webhooks")
 
@@ -145,6 +147,7 @@ var (
 
 	Internal          = newKind(http.StatusInternalServerError, "internal", "Internal error")
 	NoLeader          = newKind(http.StatusServiceUnavailable, "no_leader", "The cluster has no leader")
+	NotInitialized    = newKind(http.StatusServiceUnavailable, "not_initialized", "The cluster is not initialized")
 	Busy              = newKind(http.StatusServiceUnavailable, "busy", "Busy")
 	IndexBuilding     = kindOf(fsm.ErrIndexBuilding, http.StatusServiceUnavailable, "index_building")
 	DiskFull          = newKind(http.StatusServiceUnavailable, "disk_full", "Too little disk space")

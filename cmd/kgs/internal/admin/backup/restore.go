@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/status"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -86,6 +87,9 @@ keys count, and so do new aliases. --floor auto burns up to 21 % of a small key 
 		defer stopLookup()
 
 		if err := s.AwaitNode(lookup); err != nil {
+			return err
+		}
+		if err := status.RequireOneCluster(lookup, &f.Flags); err != nil {
 			return err
 		}
 

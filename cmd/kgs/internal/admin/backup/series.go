@@ -25,10 +25,11 @@ const (
 // Its backups may also have changes that the recovery has lost.
 type series string
 
-// seriesOf returns the series of a cluster, or "" if the cluster is not formed yet.
+// seriesOf returns the series of a cluster, or "" if the cluster is not initialized yet. A backup of such a
+// cluster would be empty, and yet newer than the backup that an admin must restore.
 func seriesOf(state *pb.ClusterState) series {
 	id := state.GetClusterId()
-	if id == "" {
+	if id == "" || state.Uninitialized {
 		return ""
 	}
 	if len(state.Recoveries) == 0 {

@@ -149,6 +149,11 @@ func readinessAt(ctx context.Context, web *http.Client, addr string) readiness {
 		err = errors.New("it does not answer like a kgs node")
 	}
 
+	// Such a node may restart. Otherwise Helm could not change a cluster that waits for its restore.
+	if lacksOnlyInit(err) {
+		err = nil
+	}
+
 	return readiness{
 		addr:    settings.WithoutPassword(addr),
 		node:    header.Get("X-Kgs-Node"),
@@ -180,7 +185,7 @@ func addOtherNodes(ctx context.Context, others fanOut, answers []readiness) []re
 		mu.Lock()
 		defer mu.Unlock()
 
-		isKnown := slices.ContainsFunc(answers, func(a readiness) bool { return a.node == answer.node })
+		isKnown := slices.ContainsFunc(answers, func(a readiness) bool { return a.node == answer.node && a.cluster == answer.cluster })
 		if answer.node != "" && !isKnown {
 			answers = append(answers, answer)
 		}

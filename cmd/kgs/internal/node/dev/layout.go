@@ -39,7 +39,7 @@ func (n node) args() []string {
 	args := []string{
 		"serve", "--node-id", n.id, "--data-dir", n.dir,
 		"--http-addr", n.httpAddr, "--cluster-addr", n.clusterAddr, "--initial-cluster", n.initialCluster,
-		"--memory-mib", strconv.Itoa(n.memoryMiB),
+		"--memory-mib", strconv.Itoa(n.memoryMiB), "--auto-init",
 	}
 	if n.auth != "" {
 		args = append(args, "--auth", n.auth)

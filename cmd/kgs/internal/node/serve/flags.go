@@ -25,6 +25,7 @@ type nodeFlags struct {
 	initialCluster                string
 	join                          []string
 	nonVoter, wipeAndRejoin       bool
+	autoInit                      bool
 	bufferMin, bufferMax          int
 	memory                        memoryFlags
 	heartbeat, election           time.Duration
@@ -64,6 +65,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.clusterAddr, "cluster-addr", "127.0.0.1:9080", "`HOST:PORT` on which to listen for other nodes")
 	flags.StringVar(&f.clusterAdvertise, "cluster-advertise", "", "`HOST:PORT` at which other nodes reach this one (default: --cluster-addr; if that means all interfaces, its entry in --initial-cluster)")
 	flags.StringVar(&f.initialCluster, "initial-cluster", "", "all nodes of a new cluster, as n1=`HOST:PORT,...`; the same on each node. A node with data stays in its cluster, and an empty one joins if the others have a cluster")
+	flags.BoolVar(&f.autoInit, "auto-init", false, "let a new cluster serve without 'kgs cluster init'; only for throwaway clusters, because it repeats keys after the loss of its data")
 	flags.StringSliceVar(&f.join, "join", nil, "`HOST:PORT,...` of members of a running cluster to join")
 	flags.BoolVar(&f.nonVoter, "non-voter", false, "with --join: stay a read replica without a vote")
 	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "like 'kgs cluster rejoin' before this start, but refused if the data directory is intact")
@@ -112,6 +114,7 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		HTTPAdvertise:    f.advertisedURL(),
 		Join:             f.join,
 		NonVoter:         f.nonVoter,
+		AutoInit:         f.autoInit,
 		Keyspace:         keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
 		BufferMin:        f.bufferMin,
 		BufferMax:        cmp.Or(f.bufferMax, max(1_000_000, f.bufferMin)),

@@ -167,7 +167,7 @@ func serveThree(t *testing.T, flags ...string) (nodes []*clitest.Node) {
 		id, addr, _ := strings.Cut(member, "=")
 		nodes = append(nodes, kgs.Start(t, append([]string{
 			"serve", "--node-id", id, "--data-dir", filepath.Join(dir, id), "--http-addr", ports.Reserve(t), "--cluster-addr", addr,
-			"--initial-cluster", strings.Join(members, ","), "--backup-dir", filepath.Join(dir, "backups"),
+			"--initial-cluster", strings.Join(members, ","), "--auto-init", "--backup-dir", filepath.Join(dir, "backups"),
 		}, flags...)))
 	}
 	for _, node := range nodes {

@@ -91,7 +91,9 @@ func (f *Flags) watchWaits(ctx context.Context, s *Session, waits *waitObserver)
 	var explained time.Time // the start of the last wait that has got its line
 	for cancelable.Sleep(ctx, waitPoll) {
 		w := waits.get()
-		if w.since.IsZero() || time.Since(w.since) < quiet || w.since.Equal(explained) {
+		needsAdmin := client.HasCode(w.cause, client.CodeNotInitialized)
+		isEarly := time.Since(w.since) < quiet && !needsAdmin
+		if w.since.IsZero() || isEarly || w.since.Equal(explained) {
 			continue
 		}
 

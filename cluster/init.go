@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Init declares that the cluster is new, so that it starts to issue keys. Call it once, on any node, at an
+// admin's command. If the cluster replaces one that has lost its data, restore a backup instead.
+//
+// Never call Init at each start: after the loss of all disks, the cluster would issue the same keys again. To
+// expose that mistake, a second call fails with ErrAlreadyInitialized. idem may be nil.
+func (n *Node) Init(ctx context.Context, idem *pb.IdempotencyKey) Outcome {
+	if err := n.reads.AwaitFormed(ctx); err != nil {
+		return Outcome{Err: err}
+	}
+
+	outcome := n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_Initialize{Initialize: &pb.Initialize{}}})
+
+	// An uninitialized cluster has known this command since its first log entry.
+	if errors.Is(outcome.Err, ErrUpgrade) {
+		outcome.Err = ErrAlreadyInitialized
+	}
+	return outcome
+}
+
+// CheckInitialized returns ErrNotInitialized while the cluster waits for [Node.Init] or a restore. It answers
+// from memory once this node knows that the cluster is initialized.
+func (n *Node) CheckInitialized(ctx context.Context) error {
+	if n.machine.Initialized() {
+		return nil
+	}
+
+	// The cluster may be about to form, or this node may not have applied Init yet.
+	if n.health.Leaderless() {
+		return ErrNoLeader
+	}
+	if err := n.reads.CatchUp(ctx); err != nil {
+		return err
+	}
+
+	if !n.machine.Initialized() {
+		return ErrNotInitialized
+	}
+	return nil
+}

@@ -1,0 +1,36 @@
+package lifecycle
+
+import (
+	"fmt"
+	"strings"
+)
+
+// waitsForInit ends the terms of a node whose new cluster waits for an admin.
+//
+// 0.13.0 would issue keys at once if it led first, so it must not found a cluster with such a node. That is why
+// the mark is part of the list: 0.13.0 compares only the lists, and prints both if they differ.
+const waitsForInit = " [needs 0.14.0 or later on all nodes]"
+
+// FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.
+func FoundingTerms(list string, autoInit bool) string {
+	if autoInit || list == "" {
+		return list
+	}
+	return list + waitsForInit
+}
+
+// explainTerms says why this node, with the terms own, founds no cluster with a peer that has other terms.
+func explainTerms(peer, theirs, own string) error {
+	theirList := strings.TrimSuffix(theirs, waitsForInit)
+	ownList, waits := strings.CutSuffix(own, waitsForInit)
+
+	switch {
+	case theirList != ownList:
+		return fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list",
+			peer, theirList, ownList)
+	case waits:
+		return fmt.Errorf("%s runs a release before 0.14.0 or has --auto-init, so it would issue keys without 'kgs cluster init': "+
+			"start all initial nodes with the same release, and with --auto-init on all or none", peer)
+	}
+	return fmt.Errorf("this node has --auto-init, but %s does not: set it on all initial nodes or on none", peer)
+}

@@ -1,0 +1,76 @@
+package fsm
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Nodes cannot tell their first start from the loss of all their disks. If they served in both cases, they
+// would repeat the keys of the lost cluster. So a new cluster is uninitialized until an admin says which case
+// it is: with Initialize, or by restoring a backup.
+//
+// Invariant: the leader of an uninitialized cluster proposes no lease, and no command for which NeedsInit is
+// true. The state machine does not enforce that. If a repair lost the entry with Initialize, the state machine
+// would otherwise drop every later write.
+
+// initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
+func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
+	if m.tx.State.ClusterId != "" {
+		return &pb.Result{}
+	}
+	if op.ClusterId == "" || len(op.ReceiptSecret) == 0 {
+		return refusal.New(pb.Code_INVALID, "a cluster needs an id and a secret for receipts")
+	}
+	if refused := m.keys.Init(op.Keyspaces); refused != nil {
+		return refused
+	}
+
+	m.tx.State.ClusterId, m.tx.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
+	m.tx.Unpublished = true
+
+	// A node that does not know the flag must not apply any later entry.
+	if op.Uninitialized {
+		m.upgradeTo(cmdset.Founding)
+		m.tx.State.Uninitialized = true
+	}
+	return &pb.Result{}
+}
+
+// initialize lets an uninitialized cluster serve.
+func (m *Machine) initialize() *pb.Result {
+	if !m.tx.State.Uninitialized {
+		return &pb.Result{Code: pb.Code_ALREADY_INITIALIZED}
+	}
+
+	m.tx.State.Uninitialized = false
+	m.tx.Unpublished = true
+	return &pb.Result{}
+}
+
+// Uninitialized reports whether the cluster has formed, and waits for Initialize or a restore.
+func (m *Machine) Uninitialized() bool { return m.published.Load().uninitialized }
+
+// Initialized reports whether the cluster has formed, and may serve. Once it is true, it stays true.
+func (m *Machine) Initialized() bool {
+	state := m.published.Load()
+	return state.clusterID != "" && !state.uninitialized
+}
+
+// NeedsInit reports whether the leader of an uninitialized cluster must refuse a client's command.
+//
+// People may sign in and out meanwhile, so that the web UI can tell them what to do. A node may create an admin
+// token for 'kgs token recover', because an init and a restore need one.
+func NeedsInit(cmd *pb.Command) bool {
+	switch op := cmd.Op.(type) {
+	case *pb.Command_Initialize, *pb.Command_RestoreBackup:
+		return false
+	case *pb.Command_CreateToken:
+		isSession := op.CreateToken.GetPerson() != ""
+		isRecovered := op.CreateToken.GetRole() == pb.Role_ADMIN && cmd.Token == ""
+		return !isSession && !isRecovered
+	case *pb.Command_RevokeToken:
+		return op.RevokeToken.GetId() != cmd.Token
+	}
+	return IsChange(cmd)
+}
