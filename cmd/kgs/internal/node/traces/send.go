@@ -1,63 +1,66 @@
 package traces
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"golang.org/x/time/rate"
-	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
-
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
-// The wait between attempts starts at firstWait and doubles, with a jitter of up to half. The
-// SDK limits the time for a batch too (OTEL_BSP_EXPORT_TIMEOUT, 30 s).
-const (
-	firstWait    = time.Second
-	maxTotalWait = time.Minute
-	maxResponse  = 64 << 10
-)
-
-// otlpClient sends batches of spans. It drops batches that it cannot send, because they are not
-// worth the memory. The SDK never calls it concurrently.
-type otlpClient struct {
-	collector
-	running context.Context // ends with the node; nothing is retried afterwards
-	log     hclog.Logger
-	web     http.Client
-	warning rate.Sometimes
+// retries makes the first wait shorter than the library does, because spans queue up meanwhile. The SDK
+// limits the time for a batch too (OTEL_BSP_EXPORT_TIMEOUT, 30 s).
+var retries = otlptracehttp.RetryConfig{
+	Enabled:         true,
+	InitialInterval: time.Second,
+	MaxInterval:     30 * time.Second,
+	MaxElapsedTime:  time.Minute,
 }
 
+// otlpClient sends batches of spans with the library's client. It drops batches that it cannot send, because
+// they are not worth the memory. The SDK never calls it concurrently.
+type otlpClient struct {
+	otlptrace.Client
+	transport *transport
+	running   context.Context // ends with the node; nothing is retried afterwards
+	log       hclog.Logger
+	warning   rate.Sometimes
+}
+
+// newClient sets every option that the library would otherwise read from the environment itself.
 func newClient(running context.Context, to collector, version string, log hclog.Logger) *otlpClient {
-	if to.headers.Get("User-Agent") == "" {
-		to.headers.Set("User-Agent", "kgs/"+version)
+	headers := map[string]string{"User-Agent": "kgs/" + version}
+	for name := range to.headers {
+		headers[name] = to.headers.Get(name)
 	}
 
-	to.headers.Set("Content-Type", "application/x-protobuf")
+	compression := otlptracehttp.NoCompression
 	if to.gzip {
-		to.headers.Set("Content-Encoding", "gzip")
+		compression = otlptracehttp.GzipCompression
 	}
 
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = to.tls
+	t := newTransport(to)
 	return &otlpClient{
-		collector: to,
+		Client: otlptracehttp.NewClient(
+			otlptracehttp.WithEndpointURL(to.url.String()),
+			otlptracehttp.WithHeaders(headers),
+			otlptracehttp.WithCompression(compression),
+			otlptracehttp.WithEncoding(otlptracehttp.EncodingProtobuf),
+			otlptracehttp.WithRetry(retries),
+			otlptracehttp.WithTLSClientConfig(nil), // the transport has the certificates
+			otlptracehttp.WithHTTPClient(&http.Client{Transport: t, Timeout: to.timeout, CheckRedirect: keepBody}),
+		),
+		transport: t,
 		running:   running,
 		log:       log,
 		warning:   rate.Sometimes{Interval: time.Minute},
-		web:       http.Client{Transport: transport, Timeout: to.timeout, CheckRedirect: keepBody},
 	}
 }
 
@@ -70,129 +73,37 @@ func keepBody(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-func (c *otlpClient) Start(context.Context) error { return nil }
-
-func (c *otlpClient) Stop(context.Context) error {
-	c.web.CloseIdleConnections()
-	return nil
+func (c *otlpClient) Stop(ctx context.Context) error {
+	(&http.Client{Transport: c.transport.next}).CloseIdleConnections()
+	return c.Client.Stop(ctx)
 }
 
 func (c *otlpClient) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
-	body, err := c.encode(spans)
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+
+	// A node that stops waits for the first attempt, but for no retry.
+	var failure string // of the last attempt; the library's error may lack the status
+	c.transport.onFailure = func(reason string) {
+		if failure == "" {
+			stop := context.AfterFunc(c.running, giveUp)
+			context.AfterFunc(ctx, func() { stop() })
+		}
+		failure = reason
+	}
+
+	err := c.Client.UploadTraces(ctx, spans)
 	if err == nil {
-		err = c.retry(ctx, body)
-	}
-	if err != nil {
-		c.warning.Do(func() { c.log.Warn("dropping traces", "reason", err) })
-	}
-	return nil
-}
-
-func (c *otlpClient) encode(spans []*tracepb.ResourceSpans) ([]byte, error) {
-	body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: spans}) // encoded like an ExportTraceServiceRequest
-	if err != nil || !c.gzip {
-		return body, err
-	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	_, err = w.Write(body)
-	err = errors.Join(err, w.Close())
-	return packed.Bytes(), err
-}
-
-// retry sends a batch until the collector accepts it or refuses it for good.
-func (c *otlpClient) retry(ctx context.Context, body []byte) error {
-	for began, wait := time.Now(), firstWait; ; wait *= 2 {
-		err := c.send(ctx, body)
-		transient, ok := errors.AsType[*transientError](err)
-		if !ok {
-			return err
-		}
-
-		pause := max(wait+rand.N(wait/2), transient.after)
-		if pause > maxTotalWait-time.Since(began) {
-			return err
-		}
-
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return err
-		case <-c.running.Done():
-			return err
-		}
-	}
-}
-
-// transientError is a failure after which OTLP asks for another attempt.
-type transientError struct {
-	error
-	after time.Duration // what the collector asks for, or 0
-}
-
-func (c *otlpClient) send(ctx context.Context, body []byte) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-
-	request.Header = c.headers
-	response, err := c.web.Do(request)
-	switch {
-	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("%w; set its CA with %sCERTIFICATE", err, generalPrefix)
-	case err != nil: // no connection, or no answer
-		return &transientError{error: err}
-	}
-	defer response.Body.Close()
-
-	answer, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse)) // the status decides
-	if response.StatusCode/100 == 2 {
-		return rejection(answer)
-	}
-
-	err = fmt.Errorf("%s answers %s", settings.WithoutPassword(c.url), response.Status)
-	switch response.StatusCode {
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return &transientError{err, retryAfter(response.Header)}
-	}
-	return err
-}
-
-// rejection returns an error if an ExportTraceServiceResponse says that some spans were
-// rejected. The package with that type links gRPC.
-func rejection(response []byte) error {
-	partialSuccess, _ := protowire.ConsumeBytes(field(response, 1, protowire.BytesType))
-	rejectedSpans, _ := protowire.ConsumeVarint(field(partialSuccess, 1, protowire.VarintType))
-	errorMessage, _ := protowire.ConsumeBytes(field(partialSuccess, 2, protowire.BytesType))
-	if rejectedSpans == 0 {
 		return nil
 	}
-	return fmt.Errorf("the collector has rejected %d spans: %q", rejectedSpans, errorMessage)
-}
 
-// field returns a message from the value of a field on, or nil if it has no such field.
-func field(message []byte, number protowire.Number, kind protowire.Type) []byte {
-	for {
-		n, k, size := protowire.ConsumeField(message)
-		if size < 0 {
-			return nil
-		}
-		if n == number && k == kind {
-			return message[protowire.SizeTag(n):]
-		}
-		message = message[size:]
+	reason := fmt.Sprintf("%.300v", err) // it can quote a whole page
+	if failure != "" {
+		reason = fmt.Sprintf("%s (%s)", failure, reason)
 	}
-}
-
-// retryAfter reads Retry-After, which contains seconds or a date.
-func retryAfter(header http.Header) time.Duration {
-	text := header.Get("Retry-After")
-	if seconds, err := strconv.Atoi(text); err == nil {
-		return time.Duration(seconds) * time.Second
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		reason = fmt.Sprintf("%s; set its CA with %sCERTIFICATE", failure, generalPrefix)
 	}
-	if at, err := http.ParseTime(text); err == nil {
-		return time.Until(at)
-	}
-	return 0
+	c.warning.Do(func() { c.log.Warn("dropping traces", "reason", reason) })
+	return nil
 }

@@ -22,7 +22,8 @@ import (
 
 // The variables are those of OpenTelemetry's specification of the OTLP exporter. As it
 // requires, an empty variable counts as unset, and a value that is not understood is ignored
-// with a warning.
+// with a warning. The library reads them too, but 'kgs config print' could not show its warnings, and it
+// would start without a certificate that it cannot load.
 
 const (
 	tracesPrefix   = "OTEL_EXPORTER_OTLP_TRACES_"
@@ -45,7 +46,7 @@ func option(name string) variable {
 
 // collector says where and how to send traces.
 type collector struct {
-	url     string // "": nowhere
+	url     *url.URL // nil: nowhere
 	headers http.Header
 	gzip    bool
 	timeout time.Duration // of one request; 0: none
@@ -84,7 +85,8 @@ func findCollector(flag string) (c collector, err error) {
 		to = to.JoinPath("v1/traces")
 	}
 
-	c.url, c.headers = to.String(), c.readHeaders()
+	c.url = to
+	c.headers = c.readHeaders()
 	c.timeout = c.milliseconds(option("TIMEOUT"), 0, int(defaultTimeout.Milliseconds()))
 	c.gzip = c.choice(option("COMPRESSION"), "gzip", "none") == "gzip"
 	c.choice(option("PROTOCOL"), "http/protobuf")
@@ -184,7 +186,7 @@ func (c *collector) number(v variable, unit string, least, fallback int) int {
 // loadTLS reads the certificates for a collector with HTTPS.
 func (c *collector) loadTLS() error {
 	ca, cert, key := option("CERTIFICATE"), option("CLIENT_CERTIFICATE"), option("CLIENT_KEY")
-	if !strings.HasPrefix(c.url, "https:") {
+	if c.url.Scheme != "https" {
 		if ca.value+cert.value+key.value != "" {
 			c.warnf("the certificates for traces are ignored, because the URL of the collector does not start with https")
 		}

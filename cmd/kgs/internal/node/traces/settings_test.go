@@ -59,7 +59,7 @@ func TestSettings(t *testing.T) {
 		setEnv(t, strings.Fields(c.env)...)
 		to, err := findCollector(c.flag)
 		got, warnings := "", strings.Join(to.warnings, "\n")
-		if to.url != "" {
+		if to.url != nil {
 			got = fmt.Sprintln(to.url, to.headers, to.gzip, to.timeout)
 		}
 		if err != nil ||
@@ -118,6 +118,7 @@ func TestFlawedVariablesDoNotStopTheStart(t *testing.T) {
 		{"OTEL_RESOURCE_ATTRIBUTES=rack,zone=a", "attribute 1 of OTEL_RESOURCE_ATTRIBUTES"},
 		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,=1", "attribute 2 of OTEL_RESOURCE_ATTRIBUTES"},
 		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,share=5%", "invalid percent-encoding"},
+		{"*PROTOCOL=http/json", "want http/protobuf"},
 		{"OTEL_BSP_MAX_QUEUE_SIZE=-1", "OTEL_BSP_MAX_QUEUE_SIZE"},
 		{"OTEL_BSP_MAX_EXPORT_BATCH_SIZE=-1", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE"},
 		{"OTEL_BSP_EXPORT_TIMEOUT=30s", "OTEL_BSP_EXPORT_TIMEOUT"},

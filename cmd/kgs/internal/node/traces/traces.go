@@ -1,8 +1,7 @@
 // Package traces sends a node's spans to an OpenTelemetry collector, by OTLP over HTTP.
 //
 // The SDK creates the batches and reads some environment variables itself (OTEL_TRACES_SAMPLER,
-// OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES). Its HTTP exporter links gRPC, which would be a
-// third of this binary, so this package has its own.
+// OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES). Package otlptracehttp sends them.
 //
 // If the collector is down, the node retries a batch for 30 s, then logs dropping traces. Up to 2,048 spans
 // wait meanwhile; further ones are lost.
@@ -13,6 +12,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 	"go.opentelemetry.io/otel"
@@ -54,7 +54,7 @@ func (f *Flags) CheckFiles() error {
 
 func (f *Flags) open() (collector, error) {
 	to, err := findCollector(f.endpoint)
-	if err != nil || to.url == "" {
+	if err != nil || to.url == nil {
 		return to, err
 	}
 	err = to.loadTLS()
@@ -67,9 +67,11 @@ func (f *Flags) Start(ctx context.Context, nodeID, version string, log hclog.Log
 	for _, warning := range to.warnings {
 		log.Warn(warning)
 	}
-	if err != nil || to.url == "" {
+	if err != nil || to.url == nil {
 		return nil, func() {}, err
 	}
+
+	otel.SetLogger(logr.Discard()) // it would repeat the warnings outside the format of the log
 	exporter, err := otlptrace.New(ctx, newClient(ctx, to, version, log))
 	if err != nil {
 		return nil, nil, err
