@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/redeem"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -200,34 +201,66 @@ func printCode(s *remote.Session, code client.CodeState) error {
 
 func newCodesRedeem(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "redeem CODE --reference TEXT",
-		Short: "Use a code once",
+		Use:   "redeem {CODE --reference TEXT | --from-file FILE}",
+		Short: "Use a code once, or each code of a file",
 		Long: `Use a code once. The reference, such as an order id, names the redemption: a retry with
 the same one gets the same success at any later time, and takes no further use. Its
 output then has the row "replayed".
 
 The exit code is 2 if the code was refused or no node was available, and 3 if the answer
-was lost. After 3, the code may be redeemed: run the command again with the same reference.`,
-		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
-	}
-	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
-		r, err := s.Redeem(ctx, keyspace, code, reference)
-		if err != nil {
-			return err
-		}
+was lost. After 3, the code may be redeemed: run the command again with the same reference.
 
-		shown := struct {
-			client.Redemption
-			replay
-		}{r, replay{r.Meta.Replayed}}
-		return s.Out.Print(shown, func(t *display.Table) {
-			t.Row("code", r.Code)
-			t.Row("reference", r.Reference)
-			t.Row("redeemed", display.Time(r.Time))
-			t.RowIf(r.Label != "", "label", r.Label)
-			t.Row("uses left", r.UsesLeft)
-			shown.addRow(t, "this reference had redeemed the code already")
-		})
+--from-file redeems the rows of a table, a workbook or JSON, with the columns code and
+reference (or order). A table of just these two, in this order, needs no header. The command
+prints each refused row, and the exit code is 0 only if there is none. It can be repeated.`,
+		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts
+  kgs codes redeem --from-file orders.csv --keyspace gifts`,
+	}
+
+	path := cmd.Flags().String("from-file", "", "`FILE` with codes and references (\"-\" for stdin)")
+	reference := registerReference(cmd)
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if !cmd.Flags().Changed("from-file") {
+			return cli.Args("CODE")(cmd, args)
+		}
+		if len(args) > 0 || cmd.Flags().Changed("reference") {
+			return cli.UsageError(cmd, "with --from-file, the file has the codes and the references: leave out CODE and --reference")
+		}
+		return cli.RefuseEmpty(cmd, "from-file")
+	}
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if *path != "" {
+			return nil
+		}
+		return checkReference(cmd, *reference)
+	}
+
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
+		if *path != "" {
+			return redeem.FromFile(ctx, s, keyspace, *path)
+		}
+		return adviseRepeat(redeemCode(ctx, s, keyspace, args[0], *reference))
+	})
+	return cmd
+}
+
+func redeemCode(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
+	r, err := s.Redeem(ctx, keyspace, code, reference)
+	if err != nil {
+		return err
+	}
+
+	shown := struct {
+		client.Redemption
+		replay
+	}{r, replay{r.Meta.Replayed}}
+	return s.Out.Print(shown, func(t *display.Table) {
+		t.Row("code", r.Code)
+		t.Row("reference", r.Reference)
+		t.Row("redeemed", display.Time(r.Time))
+		t.RowIf(r.Label != "", "label", r.Label)
+		t.Row("uses left", r.UsesLeft)
+		shown.addRow(t, "this reference had redeemed the code already")
 	})
 }
 
@@ -248,43 +281,47 @@ func newCodesUndo(f *remote.Flags) *cobra.Command {
 redeem the code, even if it never did. A retry has no further effect.`,
 		Example: `  kgs codes undo 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
-	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
-		u, err := s.Undo(ctx, keyspace, code, reference)
-		if err != nil {
-			return err
-		}
-		if !u.Undone {
-			fmt.Fprintf(s.Stderr, "warning: %q has not redeemed this code; 'kgs codes verify' shows the references\n", reference)
-		}
 
-		shown := struct {
-			client.Undone
-			replay
-		}{u, replay{u.Meta.Replayed}}
-		return s.Out.Print(shown, func(t *display.Table) {
-			t.Row("code", u.Code)
-			t.Row("reference", u.Reference)
-			t.Row("undone", u.Undone)
-			t.Row("uses left", u.UsesLeft)
-			shown.addRow(t, "this reference was undone already")
-		})
+	reference := registerReference(cmd)
+	cmd.Args = cli.Args("CODE")
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return checkReference(cmd, *reference) }
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
+		return adviseRepeat(undoCode(ctx, s, keyspace, args[0], *reference))
+	})
+	return cmd
+}
+
+func undoCode(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
+	u, err := s.Undo(ctx, keyspace, code, reference)
+	if err != nil {
+		return err
+	}
+	if !u.Undone {
+		fmt.Fprintf(s.Stderr, "warning: %q has not redeemed this code; 'kgs codes verify' shows the references\n", reference)
+	}
+
+	shown := struct {
+		client.Undone
+		replay
+	}{u, replay{u.Meta.Replayed}}
+	return s.Out.Print(shown, func(t *display.Table) {
+		t.Row("code", u.Code)
+		t.Row("reference", u.Reference)
+		t.Row("undone", u.Undone)
+		t.Row("uses left", u.UsesLeft)
+		shown.addRow(t, "this reference was undone already")
 	})
 }
 
-// withReference gives a command the arguments, flags and action for one redemption of a code.
-func withReference(f *remote.Flags, cmd *cobra.Command, do func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error) *cobra.Command {
-	reference := cmd.Flags().String("reference", "", "`TEXT` that names the redemption, such as an order id")
-	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
-		return adviseRepeat(do(ctx, s, keyspace, args[0], *reference))
-	})
-	cmd.Args = cli.Args("CODE")
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if *reference == "" {
-			return cli.UsageError(cmd, "set --reference, for example to the id of the order")
-		}
-		return nil
+func registerReference(cmd *cobra.Command) *string {
+	return cmd.Flags().String("reference", "", "`TEXT` that names the redemption, such as an order id")
+}
+
+func checkReference(cmd *cobra.Command, reference string) error {
+	if reference == "" {
+		return cli.UsageError(cmd, "set --reference, for example to the id of the order")
 	}
-	return cmd
+	return nil
 }
 
 func adviseRepeat(err error) error {

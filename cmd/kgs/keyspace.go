@@ -97,8 +97,8 @@ because spent codes may be valid again. To resume redeeming, stop your shop, and
   2. Repeat the latest refunds, revocations, exclusions and changes of batches.
   3. Undo the redemptions whose success your shop never saw.
   4. Only now, run this command with --accept-lost-redemptions.
-  5. Redeem again for the successful orders that were not refunded. Resume paused
-     batches for this step.
+  5. Redeem again for the successful orders that were not refunded, with
+     'kgs codes redeem --from-file FILE'. Resume paused batches for this step.
   6. Start the shop.
 
 docs/resume-redeeming.md has the commands.`,

@@ -3,7 +3,7 @@
 //
 // Open applies the whole rule. The header of a table is the row among the first 30 with the most names that
 // the caller knows, and the separator is the one that gives this header. In JSON, each object is a row, and its
-// members are the cells. In any other file, each line is a row of one cell.
+// members are the cells. Any other file has the columns that the caller expects, or each line is a row of one cell.
 //
 // The readers of links and of excluded keys can also tell a column by its values. So they find the header
 // themselves, and use the steps below Open: Text or Decode, Lines, Records and Dialect.
@@ -57,7 +57,7 @@ var noSeparators = strings.NewReplacer(" ", "", "_", "", "-", "", "\u00a0", "", 
 type File struct {
 	// Names are those of a table's columns, in Normal form. They are nil for a list and for JSON.
 	Names []string
-	// HeaderLine is the line of a table's header. The lines above it are skipped.
+	// HeaderLine is the line of a table's header, or 0. The lines above it are skipped.
 	HeaderLine int
 
 	next func() (Row, error)
@@ -66,8 +66,15 @@ type File struct {
 // Next returns the next row, or io.EOF after the last one. After any other error, nothing more can be read.
 func (f *File) Next() (Row, error) { return f.next() }
 
-// Open reads the start of a file. known are the names of columns that the caller reads, in Normal form.
-func Open(r io.Reader, known ...string) (*File, error) {
+// Columns are the names, in Normal form, of the columns that a caller reads.
+type Columns struct {
+	Known []string
+	// Headless, unless it is nil, names the columns of a table without a header. No file is a list then.
+	Headless []string
+}
+
+// Open reads the start of a file.
+func Open(r io.Reader, columns Columns) (*File, error) {
 	text, err := Text(r)
 	if err != nil {
 		return nil, err
@@ -84,12 +91,17 @@ func Open(r io.Reader, known ...string) (*File, error) {
 		return &File{next: newObjects(lines, start).next}, nil
 	}
 
-	t := findTable(start, known)
+	t := findTable(start, columns.Known)
+	if t == nil && columns.Headless != nil {
+		if t = findHeadless(start, columns.Headless); t == nil {
+			return nil, fmt.Errorf("line %d is no header that names the columns: want the columns %s", lines.Number+1, strings.Join(columns.Headless, " and "))
+		}
+	}
 	if t == nil {
 		return &File{next: func() (Row, error) { return nextValue(lines) }}, nil
 	}
 	for i, name := range t.names {
-		if slices.Contains(known, name) && slices.Contains(t.names[:i], name) {
+		if slices.Contains(columns.Known, name) && slices.Contains(t.names[:i], name) {
 			return nil, fmt.Errorf("line %d: duplicate column %q", lines.Number+t.skip, name)
 		}
 	}
@@ -98,7 +110,12 @@ func Open(r io.Reader, known ...string) (*File, error) {
 		lines.Next() // it is in the sample
 	}
 	t.records.Lines = lines
-	return &File{Names: t.names, HeaderLine: lines.Number, next: t.next}, nil
+
+	f := &File{Names: t.names, next: t.next}
+	if t.skip > 0 {
+		f.HeaderLine = lines.Number
+	}
+	return f, nil
 }
 
 // nextValue returns the next line of a list.

@@ -13,7 +13,7 @@ import (
 // readCodes returns the line, code and reference of each row, and then the error.
 func readCodes(file string) string {
 	var rows []string
-	f, err := Open(iotest.HalfReader(strings.NewReader(file)), "code", "reference")
+	f, err := Open(iotest.HalfReader(strings.NewReader(file)), Columns{Known: []string{"code", "reference"}})
 	for err == nil {
 		var row Row
 		row, err = f.Next()

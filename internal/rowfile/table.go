@@ -52,6 +52,29 @@ func findTable(start []byte, known []string) (best *table) {
 	return best
 }
 
+// findHeadless returns the table whose first row has one cell for each name, or nil. If several separators
+// give such a row, the one that gives the most of them wins.
+func findHeadless(start []byte, names []string) (best *table) {
+	most := 0
+	for _, comma := range []byte(Separators) {
+		d := Dialect{Comma: comma}
+		count := 0
+		for line := range bytes.Lines(start) {
+			if cells, _ := d.Split(line); len(cells) >= len(names) && d.CheckWidth(cells, len(names)) == nil {
+				count++
+			} else if count == 0 {
+				break
+			}
+		}
+
+		if count > most {
+			most = count
+			best = &table{dialect: Dialect{Comma: comma}, names: names}
+		}
+	}
+	return best
+}
+
 func (t *table) next() (Row, error) {
 	for {
 		first := t.records.Peek(0)

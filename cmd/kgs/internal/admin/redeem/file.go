@@ -1,0 +1,95 @@
+package redeem
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// The names of columns, in the normal form of package rowfile.
+const (
+	codeName      = "code"
+	referenceName = "reference"
+	undoneName    = "undoneat" // in the export of 'kgs codes redemptions'
+)
+
+// orderNames stand for referenceName in a file that lacks it.
+var orderNames = []string{"order", "orderid", "orderno", "ordernumber"}
+
+// entry is a row of the file.
+type entry struct {
+	line            int
+	code, reference string
+	fault           error // why the row must not be sent
+}
+
+// file reads codes and references.
+type file struct{ rows *rowfile.File }
+
+func openFile(r io.Reader) (file, error) {
+	rows, err := rowfile.Open(r, rowfile.Columns{
+		Known:    append([]string{codeName, referenceName}, orderNames...),
+		Headless: []string{codeName, referenceName},
+	})
+	if err != nil {
+		return file{}, err
+	}
+
+	if rows.Names != nil {
+		if _, err := referenceColumn(rows.Names); err != nil {
+			return file{}, fmt.Errorf("line %d: %w", rows.HeaderLine, err)
+		}
+	}
+	return file{rows}, nil
+}
+
+// referenceColumn returns the name of the column with the references. It does not guess, because a wrong
+// reference takes a further use of its code.
+func referenceColumn(names []string) (string, error) {
+	orders := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(orderNames, name) })
+	switch {
+	case !slices.Contains(names, codeName):
+		return "", errors.New("no column is named code: want the columns code and reference")
+	case slices.Contains(names, referenceName):
+		return referenceName, nil
+	case len(orders) == 1:
+		return orders[0], nil
+	}
+	return "", errors.New("no column is named reference: give that name to the one with the references, such as the ids of the orders")
+}
+
+// rounded matches what a spreadsheet saves of a long number.
+var rounded = lazy.Regexp(`^\d([.,]\d+)?E\+\d+$`)
+
+// next returns the next row, or io.EOF.
+func (f file) next() (entry, error) {
+	row, err := f.rows.Next()
+	if err != nil || row.Fault != nil {
+		return entry{line: row.Line, fault: row.Fault}, err
+	}
+
+	name, err := referenceColumn(row.Names)
+	e := entry{line: row.Line, code: row.Cell(codeName), reference: row.Cell(name), fault: err}
+	if isExportedTable := slices.Contains(f.rows.Names, undoneName); isExportedTable {
+		e.code = textfile.FromInert(textfile.FromInertSemicolons(e.code))
+		e.reference = textfile.FromInert(textfile.FromInertSemicolons(e.reference))
+	}
+
+	switch {
+	case e.fault != nil:
+	case e.code == "":
+		e.fault = errors.New("the row has no code")
+	case e.reference == "":
+		e.fault = errors.New("the row has no reference")
+	case row.Cell(undoneName) != "":
+		e.fault = errors.New("the row says that the redemption was undone: remove the row")
+	case rounded().MatchString(e.reference):
+		e.fault = errors.New("a spreadsheet has rounded the reference: export the file again, and do not save it in a spreadsheet")
+	}
+	return e, nil
+}
