@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -47,7 +50,17 @@ func TestListsWalkBoundedly(t *testing.T) {
 				t.Errorf("%q: %d steps, want %d", row.query, len(steps), row.steps)
 			}
 		}
+
+		// Without sums, the links are too many to add up, and the client learns why the sums are missing.
+		send(t, serverOf(t, withoutSums{node}), "GET", "/rest/v3/visits", "").wantProblem(503, "disk_full")
 	})
+}
+
+// withoutSums cannot start to build the sums of visits.
+type withoutSums struct{ *testNode }
+
+func (withoutSums) SumVisits(context.Context, cluster.Level, string, string) (*pb.Visits, error) {
+	return nil, cluster.ErrDiskFull
 }
 
 // writerFunc is a client that reads its response late.

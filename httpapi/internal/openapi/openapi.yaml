@@ -1602,7 +1602,7 @@ paths:
       tags: [shlink]
       operationId: shlinkTagStats
       summary: Count the short URLs and visits of tags
-      description: Covers all tags, or those of one page. Together they can have at most 100,000 short URLs.
+      description: Covers all tags, or those of one page.
       parameters: [Page, ItemsPerTagPage, SearchTerm, OrderTags, Consistency]
       x-codes: [not_supported, index_building]
       responses:

@@ -33,7 +33,6 @@ type Node interface {
 	SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error)
 	TagTotals(ctx context.Context, l cluster.Level, domain string, tags []string) ([]fsm.TagTotal, error)
 	UnknownVisits(ctx context.Context, l cluster.Level, domain string) (*pb.Visits, error)
-	CountsHours() error // nil once the cluster keeps sums of visits
 	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
 	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
 	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)

@@ -45,9 +45,6 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 
 	of.VisitRange, of.Tag = q.span(q.edges...), q.tag
 	counts, err := h.Node.ReportVisits(ctx, request.Level(c), of)
-	if err == nil && (of.Unknown || of.Link != "" && q.interval == hourly) {
-		err = h.Node.CountsHours()
-	}
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,6 @@ type Node interface {
 	ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error)
 	VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error)
 	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *pb.IdempotencyKey) (uint64, cluster.Outcome)
-	CountsHours() error // nil once the cluster keeps sums of visits
 	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
 }
 
