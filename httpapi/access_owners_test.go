@@ -70,8 +70,8 @@ func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
 					return send(t, s, method, node.fill(change.path), node.fill(change.body), "X-Api-Key: "+token, "Idempotency-Key: K")
 				}
 
-				sendAs(node.ann).wantSuccess().wantHeader("Idempotent-Replay", "")
-				sendAs(node.ann).wantSuccess().wantHeader("Idempotent-Replay", "true")
+				sendAs(node.ann).wantStatus(change.status).wantHeader("Idempotent-Replay", "")
+				sendAs(node.ann).wantStatus(change.status).wantHeader("Idempotent-Replay", "true")
 				sendAs(node.bob).wantHeader("Idempotent-Replay", "")
 			})
 		})

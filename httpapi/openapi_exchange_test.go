@@ -344,7 +344,11 @@ func (x *exchanger) tryExample(o operation) {
 	}
 
 	e := x.send(o, headers...)
-	if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {
+	works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]
+	if o.OperationID == "initCluster" { // needs a new cluster, see init_test.go
+		works = false
+	}
+	if works == (e.Code >= 400) {
 		x.t.Errorf("the example is answered %d: %s", e.Code, e.Body)
 	}
 	if etag := e.Header().Get("ETag"); etag != "" {

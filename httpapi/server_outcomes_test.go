@@ -35,7 +35,7 @@ type change struct {
 // may take longer than slowly.
 const batchLines = 600
 
-// changes returns all changes by route. They succeed on a stockedNode.
+// changes returns all changes by route. The statuses are those of a stockedNode.
 func changes() map[string]change {
 	link, shlink := `{"url":"https://a.example/"}`, `{"longUrl":"https://a.example/"}`
 	code := `{"keyspace":"vouchers","code":"` + exampleCode + `"`
@@ -164,7 +164,8 @@ func changes() map[string]change {
 			gone:   404,
 			status: 204,
 		},
-		"DELETE /rest/v3/tags": {path: "/rest/v3/tags?tags[]=t", status: 204},
+		"DELETE /rest/v3/tags":  {path: "/rest/v3/tags?tags[]=t", status: 204},
+		"POST /v1/cluster/init": {path: "/v1/cluster/init", status: 409, replayed: true},
 		"POST /v1/cluster/nodes": {
 			path:   "/v1/cluster/nodes",
 			body:   `{"id":"n4","cluster":"h:4"}`,

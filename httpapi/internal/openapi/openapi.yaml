@@ -989,7 +989,7 @@ paths:
     post:
       tags: [cluster]
       operationId: initCluster
-      x-headers: [X-Kgs-Index]
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Declare that the cluster is new
       description: |
         A new cluster answers `503 not_initialized` until this request or a restore succeeds. Send it once, by hand. If the cluster replaces
