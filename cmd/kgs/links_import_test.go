@@ -9,7 +9,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -69,10 +68,6 @@ func TestImportByRole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	check.AwaitTrue(t, "the cluster accepts histories", func() bool {
-		status, err := c.ClusterStatus(t.Context())
-		return err == nil && status.Commands >= cmdset.Editors
-	})
 	writer, err := c.CreateToken(t.Context(), client.NewToken{Role: "write", Name: "team"})
 	if err != nil {
 		t.Fatal(err)

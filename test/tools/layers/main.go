@@ -1,5 +1,6 @@
 // Command layers fails if a package of the product imports one that it must not, or if a folder is too large.
-// The rule is the diagram in docs/CONTRIBUTING.md, so the diagram stays true. Run it in the root of the module.
+// The rule is the diagram in docs/CONTRIBUTING.md, so the diagram stays true. It also keeps the names of old command
+// sets inside fsm. Run it in the root of the module.
 package main
 
 import (
@@ -37,6 +38,14 @@ func main() {
 	}
 	if faults := check(readDiagram(string(text)), packages); len(faults) > 0 {
 		log.Fatalf("%s\nsee the diagram in %s", strings.Join(faults, "\n"), page)
+	}
+
+	faults, err := findReplayNames(os.DirFS("."))
+	if err != nil {
+		log.Fatal(err)
+	}
+	if len(faults) > 0 {
+		log.Fatal(strings.Join(faults, "\n"))
 	}
 }
 
