@@ -11,14 +11,14 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// At each step of a rolling upgrade, every node issues a batch. An upgraded node lists all batches
-// as they were issued, and the others do so too or answer upgrade_pending.
+// At each step of a rolling upgrade, every node issues a batch. Every node lists all batches
+// as they were issued.
 func TestListsOfCodesDuringAnUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds another binary")
 	}
 	t.Parallel()
-	c := proc.Layout{Nodes: 3, Binary: buildOlder(t)}.Start(t)
+	c := proc.Layout{Nodes: 3, Binary: buildPrevious(t)}.Start(t)
 
 	// About a twentieth of the keys have a blocked word.
 	space := client.NewKeyspace{
@@ -45,9 +45,7 @@ func TestListsOfCodesDuringAnUpgrade(t *testing.T) {
 			for take, file := range files {
 				args := []string{"codes", "list", "--keyspace", space.Name, "--take", take, "--to", "text", "--addr", node.URL}
 				out, err := exec.CommandContext(t.Context(), proc.Binary(t), args...).CombinedOutput()
-
-				isPending := err != nil && node.Binary != "" && strings.Contains(string(out), client.CodeUpgradePending)
-				if !isPending && string(out) != file {
+				if err != nil || string(out) != file {
 					t.Fatalf("%s lists the batch %s as %.200q (%v), want %.200q", node.ID, take, out, err, file)
 				}
 			}
