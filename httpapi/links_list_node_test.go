@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // listedNode is a real node with the links a to d, which were created two seconds apart. Link b has expired.
@@ -90,9 +91,7 @@ func TestListOrdersAndFilters(t *testing.T) {
 	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/b", `{"redirect":301}`).wantStatus(200)
-		if err := n.AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "c", Visits: &pb.Visits{Visits: 7}}}}); err != nil {
-			t.Fatal(err)
-		}
+		harness.MustVisit(t, n.Node, harness.VisitsOf("c", 7))
 		all := n.page("include=visits").Links
 		if *all[0].TotalVisits != 0 || *all[2].TotalVisits != 7 {
 			t.Errorf("got %+v, want 0 visits of a and 7 of c", all)

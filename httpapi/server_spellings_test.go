@@ -102,9 +102,7 @@ func TestTypedTags(t *testing.T) {
 		n.wantKeys("tag=x+&order=newest", "dba")
 		n.wantKeys("tag=x+&tag=+y", "a")
 		n.wantKeys("search=CREME", "d")
-		if err := n.AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "c", Visits: &pb.Visits{Visits: 7}}}}); err != nil {
-			t.Fatal(err)
-		}
+		harness.MustVisit(t, n.Node, harness.VisitsOf("c", 7))
 		n.send("GET", "/v1/visits?tag=y+", "").wantText(`"visits":7`)
 
 		n.send("POST", "/v1/tags/rename", `{"tag":"x ","to":"x"}`).wantText(`"count":1`)

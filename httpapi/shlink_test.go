@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // wantShlink expects a problem with one of Shlink's types, or one of ours.
@@ -149,8 +150,7 @@ func TestUpdateAndDeleteShortURL(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		node := nodeWith(t, linksByKey{"abc": limitedLink()})
-		visits := &pb.LinkVisits{Key: "abc", Visits: &pb.Visits{Visits: 5, Bots: 2}}
-		check.NoError(t, node.AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{visits}}))
+		harness.MustVisit(t, node.Node, harness.VisitsOf("abc", 3), harness.BotVisitsOf("abc", 2))
 		s := newServer(t, node)
 		e := send(t, s, "PATCH", "/rest/v3/short-urls/abc", `{"longUrl":"https://b.example/","title":null,"validSince":null,"validUntil":null,"maxVisits":null,"tags":["t"]}`)
 		e.wantStatus(200).wantIndexOf(node).wantText(`"visitsSummary":{"total":5,"nonBots":3,"bots":2}`)

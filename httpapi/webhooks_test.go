@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
@@ -142,9 +141,7 @@ func TestWebhooksSurviveLeadersAndRestarts(t *testing.T) {
 		c.link("one", "two")
 		c.wantState(fast.ID, "active", 0)
 		c.wantRequests("/slow", "/one")
-		if err := c.Node("n1").AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "one", Visits: &pb.Visits{Visits: 3, Bots: 1}}}}); err != nil {
-			t.Fatal(err)
-		}
+		harness.MustVisit(t, c.Node("n1"), harness.VisitsOf("one", 2), harness.BotVisitsOf("one", 1))
 
 		leader := c.WaitLeader()
 		c.Kill(leader) // with a request in flight
