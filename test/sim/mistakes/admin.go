@@ -104,6 +104,7 @@ var mistakes = []mistake{
 	{"a directory without its identity", 2, (*admin).namelessDirectory},
 	{"a lost cluster", 1, (*admin).lostCluster},
 	{"a needless rejoin", 3, (*admin).needlessRejoin},
+	{"the set-up runs again on empty disks", 1, (*admin).setUpAgain},
 }
 
 const (

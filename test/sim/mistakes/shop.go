@@ -33,19 +33,23 @@ const (
 
 func (a *admin) openShop() {
 	for _, space := range []struct{ name, prefix string }{{orderSpace, orderPrefix}, {giftSpace, giftPrefix}} {
-		request := &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
-			Name:       space.name,
-			Alphabet:   "0123456789",
-			Length:     uint32(shopDigits),
-			Prefix:     space.prefix,
-			Grow:       new(false),
-			Redeemable: space.name == giftSpace,
-		}}
+		request := shopSpace(space.name, space.prefix)
 		a.ask(a.members, func(ctx context.Context, node *cluster.Node) error {
 			_, err := node.CreateKeyspace(ctx, request, nil)
 			return err
 		})
 	}
+}
+
+func shopSpace(name, prefix string) *pb.CreateKeyspace {
+	return &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+		Name:       name,
+		Alphabet:   "0123456789",
+		Length:     uint32(shopDigits),
+		Prefix:     prefix,
+		Grow:       new(false),
+		Redeemable: name == giftSpace,
+	}}
 }
 
 // shopRequests are drawn with equal chances.
