@@ -77,7 +77,7 @@ func (v survivorView) stepsForExport() []string {
 		start,
 		"Run 'kgs links export >links.jsonl'. If the node stops first, the links that neither this file nor a backup has are lost.",
 		fmt.Sprintf("Stop %s, keep its data directory, and start a new cluster with empty ones. "+
-			"If you have a backup, run 'kgs snapshot restore FILE --floor auto' there.", v.Node),
+			"If you have a backup, run 'kgs snapshot restore FILE --floor auto' there. Otherwise run 'kgs cluster init'.", v.Node),
 		"Add any missing domains, and run 'kgs links restore links.jsonl --all --overwrite'. Links that were deleted since the backup are back.",
 		"Create your tokens and webhooks again. Key spaces, exclusions, redemptions and statistics are those of the backup, or lost. " +
 			"Without a backup, also run 'kgs keys exclude FILE' with the keys that you have in use, or kgs can issue them again.",

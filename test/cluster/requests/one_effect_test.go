@@ -121,6 +121,7 @@ func TestP5_FrontEndRepeatsWhatTheLeaderHadCommitted(t *testing.T) {
 		leader := c.WaitLeader()
 		followers := c.Followers(leader)
 		front, other := c.Node(followers[0]), followers[1]
+		harness.MustTake(t, front, 1)
 		check.AwaitTrue(t, "keys are buffered", func() bool { return harness.Stats(t, front).Buffered > 0 })
 		c.Net.Cut(leader, front.ID())
 		outcome := make(chan cluster.Outcome, 1)

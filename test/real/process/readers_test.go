@@ -20,7 +20,7 @@ import (
 func TestOutputWithoutReader(t *testing.T) {
 	t.Parallel()
 	binary := proc.Binary(t)
-	serve, free := []string{"serve"}, ports.Free(t, 2)
+	serve, free := []string{"serve", "--auto-init"}, ports.Free(t, 2)
 	args := serveArgs(t, t.TempDir())
 	for flag, value := range args {
 		serve = append(serve, flag, value)
@@ -95,7 +95,7 @@ func serveIntoFullPipe(t *testing.T, args map[string]string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 
-	node := exec.CommandContext(ctx, binary, "serve")
+	node := exec.CommandContext(ctx, binary, "serve", "--auto-init")
 	for flag, value := range args {
 		node.Args = append(node.Args, flag, value)
 	}

@@ -47,7 +47,7 @@ func TestP13_SeparateClusters(t *testing.T) {
 		check.NoError(t, os.RemoveAll(n.Dir))
 	}
 	for _, n := range c.Nodes {
-		restartWith(n, "--initial-cluster", n.ID+"="+n.Addr)
+		restartWith(n, "--initial-cluster", n.ID+"="+n.Addr, "--auto-init")
 		newOnCall(t, c, n, "").seesNothing()
 	}
 
