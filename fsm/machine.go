@@ -70,11 +70,12 @@ type Machine struct {
 
 // published is a copy of the fields of the cluster's state that readers need often.
 type published struct {
-	clusterID   string
-	secret      []byte
-	version     uint32
-	urlsIndexed bool // the index covers all links
-	retention   retention.Period
+	clusterID      string
+	secret         []byte
+	earlierSecrets [][]byte
+	version        uint32
+	urlsIndexed    bool // the index covers all links
+	retention      retention.Period
 
 	uninitialized bool
 }
@@ -153,12 +154,13 @@ func (m *Machine) publish() {
 		m.tokens.Publish()
 		m.indexes.Publish()
 		m.published.Store(&published{
-			clusterID:     state.ClusterId,
-			secret:        state.ReceiptSecret,
-			version:       cmdset.Of(state),
-			urlsIndexed:   urlindex.IsComplete(state),
-			retention:     retention.Of(state),
-			uninitialized: state.Uninitialized,
+			clusterID:      state.ClusterId,
+			secret:         state.ReceiptSecret,
+			earlierSecrets: state.EarlierReceiptSecrets,
+			version:        cmdset.Of(state),
+			urlsIndexed:    urlindex.IsComplete(state),
+			retention:      retention.Of(state),
+			uninitialized:  state.Uninitialized,
 		})
 		changelog.SetLogID(m.changes, lostlog.LogID(state))
 		m.revision.Add(1)

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -61,4 +62,72 @@ func TestCreateAKeyspaceThatRequiresReceipts(t *testing.T) {
 	d.ok(requireReceipt(vouchers.Name, true))
 	d.ok(createKeyspace(strict))
 	check.True(t, d.ok(createKeyspace(vouchers)).Keyspace.RequireReceipt, "the key space requires receipts")
+}
+
+func linkByWriter(key string, receipt []byte) *pb.Command {
+	c := taken(digits, key)
+	c.GetCreateLink().Receipt = receipt
+	c.GetCreateLink().ByWriter = true
+	return c
+}
+
+func TestWritersNeedReceiptsInANewCluster(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(digits, 100))
+	leased := d.ok(lease(digits, 10))
+	keys := d.keysOf(digits, leased)
+
+	d.reopen()
+	d.refused(pb.Code_RECEIPT_REQUIRED, linkByWriter(keys[0], nil))
+	d.ok(linkByWriter(keys[0], d.receiptOf(digits, leased)))
+	d.ok(taken(digits, keys[1]))
+
+	d.ok(requireReceipt(digits, false))
+	d.ok(linkByWriter(keys[2], nil))
+}
+
+func TestUpgradeRequiresNoReceipts(t *testing.T) {
+	for _, version := range []uint32{cmdset.First, cmdset.WritersReceipts - 1} {
+		d := driverOf(t, version)
+		d.ok(generate(digits, 100))
+		keys := d.keysOf(digits, d.ok(lease(digits, 10)))
+
+		d.ok(cmd(&pb.RaiseVersion{Version: Version}))
+		d.ok(linkByWriter(keys[0], nil))
+	}
+}
+
+func TestReceiptFromBeforeARecoveryPermitsALinkButNoReturn(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(digits, 100))
+	others, leased := d.ok(lease(digits, 10)), d.ok(lease(digits, 10))
+	keys, grant := d.keysOf(digits, leased), leased.Grants[0]
+	oldSecret := d.m.ReceiptSecret()
+	oldReceipt := func(lease, from uint64) []byte {
+		return Receipt{Space: 1, Grants: []Grant{{Lease: lease, From: from, Count: 10}}}.Seal(nil, oldSecret)
+	}
+	receipt, ofOthers := d.receiptOf(digits, leased), d.receiptOf(digits, others)
+
+	for _, key := range keys[:2] {
+		d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}))
+		d.reopen()
+		d.refused(pb.Code_INVALID_RECEIPT, returnKeys(receipt, key))
+		d.refused(pb.Code_INVALID_RECEIPT, linkByWriter(key, ofOthers))
+		d.ok(linkByWriter(key, receipt))
+	}
+
+	// The short form of the receipt permits the same.
+	short := d.m.OpenProof("", receipt).For(keys[2])
+	d.refused(pb.Code_INVALID_RECEIPT, returnKeys(short, keys[2]))
+	d.ok(linkByWriter(keys[2], short))
+
+	// An earlier holder has given the key back. A later one got it from the lost entries.
+	d.refused(pb.Code_INVALID_RECEIPT, linkByWriter(keys[3], oldReceipt(grant.Lease-1, grant.From)))
+	d.ok(linkByWriter(keys[3], oldReceipt(grant.Lease+5, grant.From)))
+
+	// Nodes that the recovery left behind still sign with the old secret.
+	d.ok(generate(digits, 100))
+	later := d.ok(lease(digits, 10))
+	stale := oldReceipt(later.Grants[0].Lease, later.Grants[0].From)
+	d.refused(pb.Code_INVALID_RECEIPT, linkByWriter(d.keysOf(digits, later)[0], stale))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/members"
@@ -15,8 +16,8 @@ import (
 // recoverCluster continues the cluster with a single node. This node may lack the last entries that the other
 // nodes acknowledged, and those entries may have issued keys. So recoverCluster burns (marks as used) all
 // keys that are unused here or may have been generated since, as a restore of another cluster's backup does.
-// Receipts from before the recovery become invalid, because their keys may have been returned and issued to
-// another caller.
+// Receipts from before the recovery can no longer return keys, because these may have been returned and issued
+// to another caller.
 //
 // After the first check, recoverCluster must not refuse anything, because no caller waits for the result.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
@@ -39,10 +40,23 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()
 	m.codes.SuspendAll()
-	m.tx.State.ReceiptSecret = nextSecret(m.tx.State.ReceiptSecret)
+	m.replaceReceiptSecret()
 	m.tx.Unpublished = true
 	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log
 	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op)}}
+}
+
+// maxEarlierSecrets is the number of recoveries for which a receipt still permits links.
+const maxEarlierSecrets = 32
+
+// replaceReceiptSecret switches to a new secret, and keeps the old one for links under keys that were taken.
+func (m *Machine) replaceReceiptSecret() {
+	state := m.tx.State
+	if m.tx.Uses(cmdset.EarlierReceipts) {
+		all := slices.Concat(state.EarlierReceiptSecrets, [][]byte{state.ReceiptSecret}) // readers share the old slice
+		state.EarlierReceiptSecrets = all[max(0, len(all)-maxEarlierSecrets):]
+	}
+	state.ReceiptSecret = nextSecret(state.ReceiptSecret)
 }
 
 // nextSecret returns a secret that cannot be derived from receipts.

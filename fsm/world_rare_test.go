@@ -41,7 +41,7 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 		w.fill(op.RecoverCluster, "cluster_id")
 		w.fill(op.RecoverCluster.Node, "http", "cluster", "non_voter")
 	case *pb.Command_CreateKeyspace:
-		w.fill(op.CreateKeyspace.Keyspace, "restricted", "require_receipt", "no_leading_zero", "retired")
+		w.fill(op.CreateKeyspace.Keyspace, "restricted", "require_receipt", "writers_need_receipt", "no_leading_zero", "retired")
 		w.fill(op.CreateKeyspace.Keyspace, keyspaceState...)
 	case *pb.Command_Lease:
 		w.fill(op.Lease, "sealed")
@@ -51,6 +51,7 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 			op.Release.Grants[0].Space = s.Row.Id + uint32(w.draw(4, "another length")/3)
 		}
 	case *pb.Command_CreateLink:
+		w.fill(op.CreateLink, "by_writer")
 		w.fill(op.CreateLink.Link, "created_at", "updated_at", "deleted_at", "alias", "visits", "version", "was_generated")
 	case *pb.Command_UpdateLink:
 		w.fill(op.UpdateLink, "title")

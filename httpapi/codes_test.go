@@ -35,7 +35,7 @@ func withShop(t *testing.T, nodes int, test func(t *testing.T, s *shop)) {
 		}
 		s.admin = "X-Api-Key: " + s.token(&pb.CreateToken{Role: pb.Role_ADMIN})
 		s.send("POST /v1/keyspaces", `{"name":"gifts","alphabet":"crockford32","length":10,"prefix":"G-","check":true,"case_insensitive":true,
-			"blocklist":["bad"],"redeemable":true}`).wantStatus(201)
+			"blocklist":["bad"],"redeemable":true,"restricted":false}`).wantStatus(201)
 		test(t, s)
 	})
 }

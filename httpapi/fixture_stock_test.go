@@ -58,7 +58,7 @@ func newStockedNode(t *testing.T) *stockedNode {
 	}
 	post("/v1/domains", `{"name":"go.example.com"}`)
 	post("/v1/keyspaces", `{"name":"picky","alphabet":"digits","length":9,"prefix":"P-","blocklist":["666"]}`)
-	post("/v1/keyspaces", `{"name":"vouchers","alphabet":"crockford32","length":10,"prefix":"V-","check":true,"redeemable":true}`)
+	post("/v1/keyspaces", `{"name":"vouchers","alphabet":"crockford32","length":10,"prefix":"V-","check":true,"redeemable":true,"restricted":false}`)
 	webhook := post("/v1/webhooks", `{"url":"https://hook.example/","paused":true}`).member("id")
 
 	var codes client.Keys

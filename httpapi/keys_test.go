@@ -236,7 +236,7 @@ func TestCreateKeyspace(t *testing.T) {
 		e := send(t, s, "POST", "/v1/keyspaces", body, "Idempotency-Key: k").wantStatus(201).wantIndexOf(node)
 		e.wantBody(`{"name":"vouchers","alphabet":"0123456789ABCDEFGHJKMNPQRSTVWXYZ","length":10,"prefix":"V-","check":true,"blocked_words":1,` +
 			`"size":1125899906842624,"issued":0,"left":1125899906842624,"burned":0,"excluded":0,"blocked":0,"aliases":0,` +
-			`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null,"grows":true}` + "\n")
+			`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null,"grows":true,"writers_need_receipt":true}` + "\n")
 
 		args := node.argsOf("CreateKeyspace")
 		grow := true
@@ -248,6 +248,8 @@ func TestCreateKeyspace(t *testing.T) {
 			Length:    10,
 			Prefix:    "V-",
 			Check:     true,
+
+			WritersNeedReceipt: true,
 		}}
 		check.DeepEqual(t, args[0].(*pb.CreateKeyspace), want)
 		check.Equal(t, args[1].(*pb.IdempotencyKey).Key, "k")
@@ -271,7 +273,7 @@ func TestCreateCaseInsensitiveKeyspace(t *testing.T) {
 		send(t, s, "POST", "/v1/keyspaces", body).wantStatus(201).
 			wantBody(`{"name":"codes","alphabet":"abcdefghijklmnopqrstuvwxyz","length":5,"case_insensitive":true,` +
 				`"size":11881376,"issued":0,"left":11881376,"burned":0,"excluded":0,"blocked":0,"aliases":0,` +
-				`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
+				`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null,"writers_need_receipt":true}` + "\n")
 		want := keyspace.Space{Alphabet: keyspace.Alphabets["lowercase"], Length: 5, CaseInsensitive: true}
 		check.Equal(t, fsm.SpaceOf(node.argsOf("CreateKeyspace")[0].(*pb.CreateKeyspace).Keyspace), want)
 	})

@@ -22,7 +22,7 @@ func newCodes() *cobra.Command {
 		newCodesIssue(f), newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesUpdate(f),
 		newCodesList(f), newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
 	group.Long = `Issue, verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
-'kgs keyspace create --redeemable --restricted' creates such a key space.`
+'kgs keyspace create --redeemable' creates such a key space.`
 	return group
 }
 

@@ -29,10 +29,11 @@ func TestCodes(t *testing.T) {
 	url := oneNode(t)
 	t.Setenv("KGS_ADDR", url)
 	t.Chdir(t.TempDir())
-	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable", "redeemable yes", "can issue codes")
+	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted=false", "redeemable yes")
+	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable", "can issue codes")
 	wantRun(t, ok, "keyspace update gifts --restricted", "restricted to admins")
 	wantRun(t, ok, "token create --role keys --checkout"+in, "can only verify")
-	wantRun(t, ok, "keyspace create pins --alphabet digits --length 9 --redeemable --restricted", "restricted to admins")
+	wantRun(t, ok, "keyspace create pins --alphabet digits --length 9 --redeemable", "restricted to admins")
 	wantRun(t, ok, "keys take -n 2 --keyspace pins", "warning: these codes can be guessed")
 	codes := strings.Fields(wantRun(t, ok, "keys take -n 3 --label =spring --uses 2 --ttl 30d"+in))
 	other := strings.Fields(wantRun(t, ok, "keys take --expires-at 2999-01-31"+in, "2999-01-31 00:00:00 UTC"))[0]

@@ -63,6 +63,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	t.RowIf(k.Retired, "retired", "it issues no keys; its links and codes keep working")
 	t.RowIf(k.Standalone, "standalone", "its keys get no links, and are unique only within it")
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
+	t.RowIf(k.WritersNeedReceipt, "receipt", "required from the role write for links under taken keys")
 	t.RowIf(k.Restricted, "restricted", "to admins, and tokens that are limited to it")
 	t.RowIf(k.Redeemable && !k.RedemptionsLost, "redeemable", "yes")
 	t.RowIf(k.RedemptionsLost, "redeemable", display.Cell{Text: remote.LostRedemptions(k.Name), Style: display.Bad})
@@ -80,8 +81,8 @@ func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
 		Long: `Change the options of a key space.
 
 With --grow, keys get one character longer when all are used. By default, only the key
-space "default" grows. With --require-receipt, creating a link under a taken key needs the
-receipt that came with the key.
+space "default" grows. In a new key space, the role write needs the receipt of a taken key to
+create a link under it. With --require-receipt everybody needs it, and with =false nobody does.
 
 --retired ends a key space: it issues no more keys, and only 'kgs keyspace list --all' shows it.
 Its links and codes keep working. --retired=false undoes that.
@@ -111,7 +112,7 @@ docs/resume-redeeming.md has the commands.`,
 	}
 
 	grow := cmd.Flags().Bool("grow", false, "whether keys get one character longer when all are used")
-	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
+	receipt := cmd.Flags().Bool("require-receipt", false, "whether everybody or nobody needs the receipt for a link under a taken key")
 	restricted := cmd.Flags().Bool("restricted", false, "whether only admins, and tokens that are limited to the key space, can use it")
 	retired := cmd.Flags().Bool("retired", false, "whether the key space has stopped issuing keys")
 	position := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
@@ -218,7 +219,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create tickets --alphabet crockford32 --length 10 --prefix T- --check
   kgs keys take -n 5 --keyspace tickets
-  kgs keyspace create gifts --alphabet crockford32 --length 15 --check --redeemable --restricted
+  kgs keyspace create gifts --alphabet crockford32 --length 15 --check --redeemable
   kgs keyspace create pins --alphabet digits --length 6 --standalone
   kgs keyspace create orders --alphabet digits --length 8 --no-leading-zero --standalone --dry-run`,
 		Args: cli.Args("NAME"),
@@ -232,15 +233,17 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().BoolVar(&k.NoLeadingZero, "no-leading-zero", false, "leave out the keys that start with 0 after the prefix, because a number drops that digit")
 	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
-	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
+	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require the receipt for a link under a taken key from everybody, not only from the role write; =false: from nobody")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow the form of another key space, for keys that never become links; this cannot be changed later")
-	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space")
+	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space (default: true with --redeemable)")
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "show the size and a few keys of this form, and create nothing")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	question := cli.NewQuestion(cmd)
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
+		k.Unrestricted = cmd.Flags().Changed("restricted") && !k.Restricted
+		k.OptionalReceipt = cmd.Flags().Changed("require-receipt") && !k.RequireReceipt
 		if k.Floor > 0 && !k.DryRun && question.IsDue() {
 			if err := floor.ConfirmCreation(ctx, s, question, k); err != nil {
 				return client.Keyspace{}, err
@@ -255,7 +258,7 @@ that look like a name or a range, write chars: before them.`,
 			noteDryRun(s.Stderr, made)
 			return made, nil
 		}
-		if made.Redeemable && !made.Restricted {
+		if made.Redeemable && !made.Restricted && !k.Unrestricted { // it has existed before
 			restrict := s.Connection.Command(shelltext.KeyspaceCommand("update", made.Name, "--restricted"))
 			fmt.Fprintf(s.Stderr, "note: every token and person with the role keys, write or editor can issue codes and undo redemptions; "+
 				"to prevent that, run '%s'\n", restrict)

@@ -60,7 +60,7 @@ the nodes has the link on disk.` + expiryHelp + rulesHelp,
 	flags := cmd.Flags()
 	flags.StringVar(&link.Alias, "alias", "", "the key to use instead of a generated one")
 	flags.StringVar(&link.Key, "key", "", "a `KEY` that you took with 'kgs keys take'")
-	flags.StringVar(&link.Receipt, "receipt", "", "the `RECEIPT` that came with the key; some key spaces require it")
+	flags.StringVar(&link.Receipt, "receipt", "", "the `RECEIPT` that came with the key; the role write needs it")
 	flags.StringVar(&link.Keyspace, "keyspace", "", "key space of the new or taken key (default: for a new key, that of the domain; otherwise \"default\")")
 	flags.StringVar(&link.Title, "title", "", "title of the link")
 	flags.StringArrayVar(&link.Tags, "tag", nil, "a tag; can be repeated")

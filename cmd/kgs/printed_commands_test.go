@@ -275,6 +275,7 @@ func TestClientCommandsRunAsPrinted(t *testing.T) {
 	}
 
 	// A note, about a name that looks like a flag.
+	run("", "keyspace create --alphabet crockford32 --length 12 --redeemable --restricted=false -- -gift").Want(t, cli.ExitOK)
 	paste(run("", "keyspace create --alphabet crockford32 --length 12 --redeemable -- -gift").Want(t, cli.ExitOK).Stderr, "run '", "'")
 	check.Contains(t, run("", "keyspace stats --json -- -gift").Want(t, cli.ExitOK).Stdout, `"restricted":true`)
 

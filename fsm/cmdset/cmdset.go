@@ -258,5 +258,11 @@ const (
 	Founding = 20 // InitCluster.uninitialized, and Initialize
 )
 
+// The changes of command set 20 to receipts.
+const (
+	WritersReceipts = 20 // Keyspace.writers_need_receipt and CreateLink.by_writer
+	EarlierReceipts = 20 // a receipt from before a recovery permits a link
+)
+
 // Of returns the command set that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

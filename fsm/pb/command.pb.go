@@ -2241,7 +2241,9 @@ type CreateLink struct {
 	// Unset unless the link has existed elsewhere.
 	History *LinkHistory `protobuf:"bytes,100,opt,name=history,proto3" json:"history,omitempty"`
 	// Only behind a gap (Entry.behind_gap): taken_key needs neither a lease nor a receipt, because no other link has it.
-	LeaseLost     bool `protobuf:"varint,11,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
+	LeaseLost bool `protobuf:"varint,11,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
+	// Used with taken_key: the caller has the role write, and so may not change the links of others.
+	ByWriter      bool `protobuf:"varint,12,opt,name=by_writer,json=byWriter,proto3" json:"by_writer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2363,6 +2365,13 @@ func (x *CreateLink) GetHistory() *LinkHistory {
 func (x *CreateLink) GetLeaseLost() bool {
 	if x != nil {
 		return x.LeaseLost
+	}
+	return false
+}
+
+func (x *CreateLink) GetByWriter() bool {
+	if x != nil {
+		return x.ByWriter
 	}
 	return false
 }
@@ -5197,7 +5206,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fmaybe_issued\x18\x05 \x03(\rR\vmaybeIssued\x12\x1d\n" +
 	"\n" +
 	"left_alone\x18\x06 \x03(\rR\tleftAlone\x12\x18\n" +
-	"\arevoked\x18\a \x03(\rR\arevoked\"\xb3\x03\n" +
+	"\arevoked\x18\a \x03(\rR\arevoked\"\xd0\x03\n" +
 	"\n" +
 	"CreateLink\x12\x14\n" +
 	"\x05alias\x18\x01 \x01(\tR\x05alias\x12\x1b\n" +
@@ -5215,7 +5224,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x06domain\x18P \x01(\tR\x06domain\x121\n" +
 	"\ahistory\x18d \x01(\v2\x17.kgs.fsm.v1.LinkHistoryR\ahistory\x12\x1d\n" +
 	"\n" +
-	"lease_lost\x18\v \x01(\bR\tleaseLost\"\xbe\x01\n" +
+	"lease_lost\x18\v \x01(\bR\tleaseLost\x12\x1b\n" +
+	"\tby_writer\x18\f \x01(\bR\bbyWriter\"\xbe\x01\n" +
 	"\vLinkHistory\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\x01 \x01(\x03R\tcreatedAt\x12\x1d\n" +

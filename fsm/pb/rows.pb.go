@@ -265,9 +265,12 @@ type Keyspace struct {
 	// No key has 0 as its first character after the prefix.
 	NoLeadingZero bool `protobuf:"varint,34,opt,name=no_leading_zero,json=noLeadingZero,proto3" json:"no_leading_zero,omitempty"`
 	// The key space issues no keys. The row of the last tier decides.
-	Retired       bool `protobuf:"varint,35,opt,name=retired,proto3" json:"retired,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Retired bool `protobuf:"varint,35,opt,name=retired,proto3" json:"retired,omitempty"`
+	// Like require_receipt, but only for commands with CreateLink.by_writer. A new key space starts with it, and
+	// UpdateKeyspace.require_receipt clears it. The row of the last tier decides.
+	WritersNeedReceipt bool `protobuf:"varint,36,opt,name=writers_need_receipt,json=writersNeedReceipt,proto3" json:"writers_need_receipt,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Keyspace) Reset() {
@@ -555,6 +558,13 @@ func (x *Keyspace) GetNoLeadingZero() bool {
 func (x *Keyspace) GetRetired() bool {
 	if x != nil {
 		return x.Retired
+	}
+	return false
+}
+
+func (x *Keyspace) GetWritersNeedReceipt() bool {
+	if x != nil {
+		return x.WritersNeedReceipt
 	}
 	return false
 }
@@ -1936,10 +1946,13 @@ type ClusterState struct {
 	ReissuedTo uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
 	// The last log entry that changed something for a client (fsm.IsChange), from command set 12 on. Until the
 	// first such change, it is the entry before the switch to that command set.
-	ChangeIndex   uint64 `protobuf:"varint,21,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
-	ChangeTerm    uint64 `protobuf:"varint,22,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ChangeIndex uint64 `protobuf:"varint,21,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
+	ChangeTerm  uint64 `protobuf:"varint,22,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
+	// The values of receipt_secret that the latest recoveries have replaced, oldest first, from command set 20 on.
+	// Their receipts permit links, but no returns.
+	EarlierReceiptSecrets [][]byte `protobuf:"bytes,23,rep,name=earlier_receipt_secrets,json=earlierReceiptSecrets,proto3" json:"earlier_receipt_secrets,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *ClusterState) Reset() {
@@ -2117,6 +2130,13 @@ func (x *ClusterState) GetChangeTerm() uint64 {
 		return x.ChangeTerm
 	}
 	return 0
+}
+
+func (x *ClusterState) GetEarlierReceiptSecrets() [][]byte {
+	if x != nil {
+		return x.EarlierReceiptSecrets
+	}
+	return nil
 }
 
 // Recovery is a place in the log at which the cluster was recovered with one node, or adopted
@@ -2773,7 +2793,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\x87\t\n" +
+	"kgs.fsm.v1\"\xb9\t\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2822,7 +2842,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"standalone\x12'\n" +
 	"\x05tally\x18! \x01(\v2\x11.kgs.fsm.v1.TallyR\x05tally\x12&\n" +
 	"\x0fno_leading_zero\x18\" \x01(\bR\rnoLeadingZero\x12\x18\n" +
-	"\aretired\x18# \x01(\bR\aretired\"-\n" +
+	"\aretired\x18# \x01(\bR\aretired\x120\n" +
+	"\x14writers_need_receipt\x18$ \x01(\bR\x12writersNeedReceipt\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +
@@ -2969,7 +2990,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xd6\x05\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\x8e\x06\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -2998,7 +3019,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"reissuedTo\x12!\n" +
 	"\fchange_index\x18\x15 \x01(\x04R\vchangeIndex\x12\x1f\n" +
 	"\vchange_term\x18\x16 \x01(\x04R\n" +
-	"changeTerm\"\x9c\x01\n" +
+	"changeTerm\x126\n" +
+	"\x17earlier_receipt_secrets\x18\x17 \x03(\fR\x15earlierReceiptSecrets\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +

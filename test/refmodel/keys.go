@@ -417,7 +417,7 @@ func (m *Model) freeGrant(s *Space, g *pb.Grant, may mayFree) bool {
 }
 
 func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
-	id, grants, ok := m.openReceiptOf(op.As, op.Receipt)
+	id, grants, ok := m.openReceiptOf(op.As, op.Receipt, m.State.ReceiptSecret)
 	s := m.spaceOf(id)
 	if !ok || s == nil {
 		return code(pb.Code_INVALID_RECEIPT)
@@ -482,15 +482,15 @@ func grantedTo(grants []*pb.Grant, pos uint64, u *pb.Used) bool {
 }
 
 // openReceiptOf decodes a receipt that belongs to owner or to nobody.
-func (m *Model) openReceiptOf(owner string, signed []byte) (space uint64, grants []*pb.Grant, ok bool) {
-	space, grants, tag, ok := m.openReceipt(2, signed, m.State.ReceiptSecret)
+func (m *Model) openReceiptOf(owner string, signed, secret []byte) (space uint64, grants []*pb.Grant, ok bool) {
+	space, grants, tag, ok := m.openReceipt(2, signed, secret)
 	if ok {
 		sum := sha256.Sum256([]byte(owner))
 		return space, grants, owner != "" && tag == string(sum[:8])
 	}
-	space, grants, _, ok = m.openReceipt(1, signed, append(append(slices.Clone(m.State.ReceiptSecret), 0), owner...))
+	space, grants, _, ok = m.openReceipt(1, signed, append(append(slices.Clone(secret), 0), owner...))
 	if !ok || owner == "" {
-		space, grants, _, ok = m.openReceipt(1, signed, m.State.ReceiptSecret)
+		space, grants, _, ok = m.openReceipt(1, signed, secret)
 	}
 	return space, grants, ok
 }

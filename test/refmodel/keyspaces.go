@@ -46,6 +46,7 @@ func CopySettings(row, from *pb.Keyspace) {
 	row.Standalone = from.Standalone
 	row.Grow = from.Grow
 	row.RequireReceipt = from.RequireReceipt
+	row.WritersNeedReceipt = from.WritersNeedReceipt
 	row.Restricted = from.Restricted
 	row.Retired = from.Retired
 }
@@ -283,6 +284,7 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	}
 	if op.RequireReceipt != nil {
 		s.Row.RequireReceipt = *op.RequireReceipt
+		s.Row.WritersNeedReceipt = false
 	}
 	if op.Restricted != nil {
 		s.Row.Restricted = *op.Restricted

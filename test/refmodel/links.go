@@ -377,6 +377,8 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 		return pb.Code_KEY_NOT_TAKEN
 	case len(op.Receipt) == 0 && m.Space(s.Row.Name).Row.RequireReceipt:
 		return pb.Code_RECEIPT_REQUIRED
+	case len(op.Receipt) == 0 && op.ByWriter && m.Space(s.Row.Name).Row.WritersNeedReceipt:
+		return pb.Code_RECEIPT_REQUIRED
 	case len(op.Receipt) > 0 && !m.proves(op, s, pos):
 		return pb.Code_INVALID_RECEIPT
 	case m.hadLink(key):
@@ -388,11 +390,26 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 
 // proves reports whether the receipt came with the key at a position.
 func (m *Model) proves(op *pb.CreateLink, s *Space, pos uint64) bool {
-	id, grants, _, ok := m.openReceipt(2, op.Receipt, m.State.ReceiptSecret)
-	if !ok {
-		id, grants, ok = m.openReceiptOf(op.Link.Owner, op.Receipt)
+	grantsUnder := func(secret []byte) []*pb.Grant {
+		id, grants, _, ok := m.openReceipt(2, op.Receipt, secret)
+		if !ok {
+			id, grants, ok = m.openReceiptOf(op.Link.Owner, op.Receipt, secret)
+		}
+		if !ok || id != uint64(s.Row.Id) {
+			return nil
+		}
+		return grants
 	}
-	return ok && id == uint64(s.Row.Id) && grantedTo(grants, pos, s.taken(pos))
+
+	// A receipt from before a recovery proves a key that was leased by then, also under a lease that was lost.
+	row := s.taken(pos)
+	covers := func(g *pb.Grant) bool { return g.Lease >= row.Lease && g.From <= pos && pos < g.From+g.Count }
+	for _, secret := range m.State.EarlierReceiptSecrets {
+		if m.staysUsed(row) && slices.ContainsFunc(grantsUnder(secret), covers) {
+			return true
+		}
+	}
+	return grantedTo(grantsUnder(m.State.ReceiptSecret), pos, row)
 }
 
 func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {

@@ -339,6 +339,9 @@ func (m *Model) use(version uint32) {
 	if version >= 13 {
 		m.beginTallies()
 	}
+	if first := m.Space(""); version >= 20 && !m.since(2) && m.State.NextLease == 1 && first != nil {
+		first.Row.WritersNeedReceipt = true
+	}
 
 	m.State.Version = max(m.State.Version, version)
 }

@@ -23,6 +23,10 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	}
 
 	m.Nodes[op.Node.Id] = op.Node
+	if m.since(20) || op.Version >= 20 {
+		kept := append(slices.Clone(m.State.EarlierReceiptSecrets), m.State.ReceiptSecret)
+		m.State.EarlierReceiptSecrets = kept[max(0, len(kept)-32):]
+	}
 	mac := hmac.New(sha256.New, m.State.ReceiptSecret)
 	mac.Write([]byte("after a recovery"))
 	m.State.ReceiptSecret = mac.Sum(nil)

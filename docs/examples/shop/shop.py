@@ -1,6 +1,6 @@
 """Issues vouchers, and lets workers race to redeem each. Usage: shop.py [VOUCHERS [WORKERS]]
 
-The key space vouchers is --restricted, so KGS_TOKEN is a token that is limited to it.
+The key space vouchers is restricted, so KGS_TOKEN is a token that is limited to it.
 """
 
 import os

@@ -1,5 +1,5 @@
 // Issues vouchers, and lets workers race to redeem each. Usage: node shop.js [VOUCHERS [WORKERS]]
-// The key space vouchers is --restricted, so KGS_TOKEN is a token that is limited to it.
+// The key space vouchers is restricted, so KGS_TOKEN is a token that is limited to it.
 // Compile it with tsc as an ES module, in a project that has installed kgs-client.
 import { randomUUID } from "node:crypto";
 import { Client, FailedError } from "kgs-client";

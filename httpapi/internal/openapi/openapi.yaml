@@ -2422,7 +2422,7 @@ components:
         domain: {type: string, description: 'The domain of the link. It takes precedence over the parameter `domain`.'}
         key: {type: string, description: 'A key that was taken before. Not with `alias`.'}
         keyspace: {type: string, description: 'The key space of `key`, or of the generated key. Without it, a generated key comes from the `keyspace` of the domain, and `key` belongs to `default`.'}
-        receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
+        receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and from the role `write` if it has `writers_need_receipt`. A wrong one is always refused.'}
         redirect: &redirectStatus {type: integer, format: int64, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
         tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
@@ -3037,8 +3037,8 @@ components:
         no_leading_zero: &noLeadingZero {type: boolean, description: 'Whether keys with 0 as their first character after the prefix are left out, so that keys of digits keep their length as numbers. With the check digit, a 32-bit integer holds 9 digits, JavaScript 15, and a 64-bit integer 18. The alphabet must start with 0.'}
         blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. If the alphabet has letters but lacks O, I or L, 0 and 1 stand for them. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
-        require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
-        restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}
+        require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key. Until a request sets it to true or false, a new key space has `writers_need_receipt`.'}
+        restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals. A new redeemable key space is restricted by default.'}
         redeemable: {type: boolean, description: 'Whether the keys are voucher codes, which are verified and redeemed. They get no links, and cannot be returned.'}
         standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then look like the keys of another key space, and other key spaces can grow into their form.'}
         floor: {type: integer, format: int64, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
@@ -3095,6 +3095,7 @@ components:
         grows: {type: boolean, description: Whether the key space continues with longer keys.}
         growth_blocked: {type: string, description: 'Why the key space cannot continue with longer keys, although `grow` is set.'}
         require_receipt: *requireReceipt
+        writers_need_receipt: {type: boolean, description: 'Whether the role `write` needs the `receipt` to create a link with a taken `key`. Editors, admins and the callers of a cluster without tokens do not.'}
         restricted: *restricted
         lengths: {type: array, items: Length, description: 'The counts for each tier (all keys of one length), if the key space has grown. The remaining shorter keys are issued first.'}
     KeyHistory: {type: object, required: [periods], properties: {periods: {type: array, items: KeyPeriod}}}

@@ -321,7 +321,7 @@ func (p *page) refuseReload() {
 func TestUnsavedCodesSurviveAReload(t *testing.T) {
 	t.Parallel()
 	node := single(t)
-	command(t, node, "", "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-", "--redeemable")
+	command(t, node, "", "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-", "--redeemable", "--restricted=false")
 	p := open(t, 360, node.URL+"/ui/#vouchers")
 	p.click("#issue-codes")
 	p.shows("dialog", "Not restricted")
@@ -353,7 +353,7 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 func TestUnsavedCodesAndSigningOut(t *testing.T) {
 	t.Parallel()
 	node, admin := guarded(t)
-	command(t, node, admin, "keyspace", "create", "gifts", "--alphabet", "hex", "--length", "12", "--redeemable")
+	command(t, node, admin, "keyspace", "create", "gifts", "--alphabet", "hex", "--length", "12", "--redeemable", "--restricted=false")
 	p := open(t, 1280, node.URL+"/ui/#vouchers")
 	p.click("[name=remember]")
 	p.signIn(admin, "admin")

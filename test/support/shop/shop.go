@@ -108,8 +108,8 @@ func (s *Shop) open() {
 	name := s.name("shop")
 	s.length = []int{7, 7, 11, 18}[s.random.IntN(4)] // the last two are long forms
 	fields := []any{"name", name, "alphabet", "base62", "length", s.length, "prefix", name + "-", "redeemable", true}
-	if s.restricted = s.random.IntN(4) > 0; s.restricted {
-		fields = append(fields, "restricted", true)
+	if s.restricted = s.random.IntN(4) > 0; !s.restricted {
+		fields = append(fields, "restricted", false)
 	}
 	body := wire.Object(fields...)
 	if s.settle(s.random.Int(), http.MethodPost, "/v1/keyspaces", body).Status/100 == 2 {

@@ -41,7 +41,7 @@ var conditions = []bug{
 	{
 		name:    "receipt-not-required",
 		words:   "a key space that requires receipts does without",
-		edits:   []edit{{"fsm/internal/core/keytable/bind.go", "if settings.RequireReceipt {", "if settings == nil {"}},
+		edits:   []edit{{"fsm/internal/core/keytable/bind.go", "if settings.RequireReceipt ||", "if settings == nil ||"}},
 		profile: "kills",
 	},
 	{

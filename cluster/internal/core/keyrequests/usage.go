@@ -59,11 +59,12 @@ type KeyspaceStats struct {
 
 	Standalone bool // as in pb.Keyspace
 	// CaseInsensitive is set if keys may be written in either case.
-	CaseInsensitive bool
-	Restricted      bool // as in pb.Keyspace
-	RequireReceipt  bool // as in pb.Keyspace
-	NoLeadingZero   bool // as in keyspace.Space
-	Retired         bool // as in pb.Keyspace
+	CaseInsensitive    bool
+	Restricted         bool // as in pb.Keyspace
+	RequireReceipt     bool // as in pb.Keyspace
+	WritersNeedReceipt bool // as in pb.Keyspace
+	NoLeadingZero      bool // as in keyspace.Space
+	Retired            bool // as in pb.Keyspace
 	// Lengths lists the tiers, one for each key length, shortest first. All but the last are fully
 	// generated.
 	Lengths []LengthStats
@@ -109,19 +110,20 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
 	newest := tiers[len(tiers)-1]
 	s := KeyspaceStats{
-		Name:            newest.Name,
-		Alphabet:        newest.Alphabet,
-		Length:          int(newest.Length),
-		Prefix:          newest.Prefix,
-		Check:           newest.Check,
-		CaseInsensitive: newest.CaseInsensitive,
-		Restricted:      newest.Restricted,
-		RequireReceipt:  newest.RequireReceipt,
-		Blocked:         len(newest.Blocklist),
-		Buffered:        uint64(buffer.Available),
-		Standalone:      newest.Standalone,
-		NoLeadingZero:   newest.NoLeadingZero,
-		Retired:         newest.Retired,
+		Name:               newest.Name,
+		Alphabet:           newest.Alphabet,
+		Length:             int(newest.Length),
+		Prefix:             newest.Prefix,
+		Check:              newest.Check,
+		CaseInsensitive:    newest.CaseInsensitive,
+		Restricted:         newest.Restricted,
+		RequireReceipt:     newest.RequireReceipt,
+		WritersNeedReceipt: newest.WritersNeedReceipt,
+		Blocked:            len(newest.Blocklist),
+		Buffered:           uint64(buffer.Available),
+		Standalone:         newest.Standalone,
+		NoLeadingZero:      newest.NoLeadingZero,
+		Retired:            newest.Retired,
 	}
 
 	for _, row := range tiers {

@@ -57,6 +57,7 @@ func (l *keyedLink) copyFrom(from *pb.Command) {
 	l.create.History = op.History
 	l.create.MaxLinks = op.MaxLinks
 	l.create.Receipt = op.Receipt
+	l.create.ByWriter = op.ByWriter
 	l.create.LeaseLost = op.LeaseLost
 
 	l.op.CreateLink = &l.create

@@ -1,9 +1,11 @@
 package keytable
 
 import (
+	"bytes"
 	"cmp"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -153,29 +155,29 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 }
 
 // issuingLease checks that a client can have received the key with number pos, and so need not have guessed
-// it. If so, it returns the id of the key's lease: the reservation of keys through which a leader got the key.
+// it. If so, it returns the row of the key's lease: the reservation of keys through which a leader got the key.
 //
 // Reserved keys wait in the leader's memory until they are handed out. The leader itself refuses a key that
 // still waits there, but it misses keys that have not arrived yet. The parameter bufferedTo closes that gap.
 // For example, log entries 50 and 60 reserve keys, and only the keys of entry 50 had arrived when the leader
 // checked. Then bufferedTo is 50, and issuingLease rejects the keys of entry 60.
-func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
+func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease *pb.Used, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
-		return 0, false
+		return nil, false
 	}
 
 	// A restore burns leased positions too, but their holders may still bind the keys. The restore also
 	// empties all buffers, so such a key cannot be in a buffer.
 	if row.Purpose == schema.PurposeBurned {
 		row, ok = tr.leaseBeforeRestore(pos)
-		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
+		return row, ok && row.Purpose == pb.Purpose_LEASE
 	}
 
 	// If the lease reached the buffer only after the leader's check, the caller must have guessed the key. A
 	// direct lease never enters the buffer.
 	bufferedAfterCheck := !row.Direct && row.Term == tr.tx.Term && row.Index > bufferedTo
-	return row.Lease, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
+	return row, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
 }
 
 // leaseBeforeRestore returns the row of used_keys that a burned position had before a restore,
@@ -188,28 +190,45 @@ func (tr *tier) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
 }
 
 // checkReceipt verifies the receipt with which a caller proves that it was given a key, and did not guess it.
-// A missing receipt is accepted unless the key space requires receipts.
-//
-// The receipt must name the key's current lease. For example, if Ann gives a key back and a later lease gives
-// the key to Bob, Ann's receipt no longer works.
-func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos, lease uint64) *pb.Result {
+// A missing receipt is accepted unless the key space requires one from this caller. lease is nil behind a gap.
+func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.Used) *pb.Result {
 	if len(op.Receipt) == 0 {
 		settings := lastOf(t.byName[tier.row.Name]).row
-		if settings.RequireReceipt {
+		if settings.RequireReceipt || settings.WritersNeedReceipt && op.ByWriter {
 			return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
 		}
 		return nil
 	}
 
-	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
-	leaseInReceipt, listed := receipts.LeaseOf(receipt, pos)
-	hasRightIDs := receipt.Space == tier.row.Id && leaseInReceipt == lease
-	// After unreadable log entries (BehindGap), the ids of leases and tiers may have shifted, so ignore them.
-	provesKey := err == nil && listed && (hasRightIDs || t.tx.BehindGap)
-	if !provesKey {
+	if !t.provesKey(op, tier, pos, lease) {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
 	}
 	return nil
+}
+
+// provesKey reports whether the receipt of op came with the key at pos.
+//
+// The receipt must name the key's current lease. For example, if Ann gives a key back and a later lease gives
+// the key to Bob, Ann's receipt no longer works.
+func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.Used) bool {
+	state := t.tx.State
+	receipt, secret := receipts.OpenWithAny(op.Link.Owner, state.ReceiptSecret, state.EarlierReceiptSecrets, op.Receipt)
+	leaseInReceipt, listed := receipts.LeaseOf(receipt, pos)
+
+	switch {
+	case secret == nil || !listed:
+		return false
+	case t.tx.BehindGap:
+		return true // the ids of leases and tiers may have shifted
+	case receipt.Space != tier.row.Id:
+		return false
+	case bytes.Equal(secret, state.ReceiptSecret):
+		return leaseInReceipt == lease.Lease
+	}
+
+	// The receipt is older than a recovery, so it proves no lease that came after the recovery. It may name a
+	// later lease than this log has, because lost entries may have released the key and leased it again.
+	return lease.Index <= lostlog.LastRecovery(state) && leaseInReceipt >= lease.Lease
 }
 
 // bindGenerated binds a key that the leader took from its buffer. It refuses the key if the key is not part

@@ -46,7 +46,8 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 		found = append(found, fmt.Sprintf("another blocklist, of %d words", len(first.Blocklist)))
 	}
 
-	// These can change later, so they only count if the request asks for them.
+	// These can change later, so they only count if the request asks for them. WritersNeedReceipt never
+	// counts, because it is a default that nobody asks for.
 	if wanted.Grow != nil {
 		compare("grow", spacerow.Grows(last), *wanted.Grow)
 	}

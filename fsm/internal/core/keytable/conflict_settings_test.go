@@ -17,7 +17,7 @@ func TestEachSettingMakesAKeySpaceDiffer(t *testing.T) {
 		spacerow.Inherit(wanted, given)
 
 		isSetting := proto.Equal(wanted, given)
-		if !isSetting || name == "Name" || name == "Retired" { // a creation cannot ask for Retired
+		if !isSetting || name == "Name" || name == "Retired" || name == "WritersNeedReceipt" { // nobody can ask for these two
 			continue
 		}
 

@@ -261,3 +261,14 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 	t.beginNewTallies()
 	return nil
 }
+
+// ProtectIfNew gives the first key space of a new cluster the setting that later key spaces get at their
+// creation: writers need receipts. It runs when a cluster goes from the first command set straight to
+// cmdset.WritersReceipts, because Init runs before that switch. A cluster that has leased keys is not new, and
+// keeps its settings.
+func (t *Tables) ProtectIfNew() {
+	if tiers := t.byName[spacerow.Default]; tiers != nil && t.tx.State.NextLease <= 1 {
+		lastOf(tiers).row.WritersNeedReceipt = true
+		lastOf(tiers).dirty = true
+	}
+}

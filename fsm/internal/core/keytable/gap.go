@@ -72,7 +72,7 @@ func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key) // the leader has retried with another key
 	}
 	if op.TakenKey != "" {
-		if refused := t.checkReceipt(op, tier, pos, 0); refused != nil {
+		if refused := t.checkReceipt(op, tier, pos, nil); refused != nil {
 			return refused
 		}
 	}

@@ -20,14 +20,16 @@ type Proof struct {
 }
 
 // OpenProof checks the signature of a receipt, and returns nil if the receipt is invalid. A receipt is a list
-// of issued keys that the cluster has signed with secret. A client presents it to show that it may create
-// links under those keys. The parameter owner is that client's name.
+// of issued keys that the cluster has signed with its current secret or an earlier one. A client presents it
+// to show that it may create links under those keys. The parameter owner is that client's name.
 //
 // Normally any client may present a receipt, even one that was issued to somebody else. The exception is a
 // receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.
-func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
-	receipt, err := receipts.OpenAny(owner, secret, signed)
-	if err != nil {
+//
+// The short receipts get the secret of the original, so that they permit no more than the original does.
+func (s *Spaces) OpenProof(owner string, current []byte, earlier [][]byte, signed []byte) *Proof {
+	receipt, secret := receipts.OpenWithAny(owner, current, earlier, signed)
+	if secret == nil {
 		return nil
 	}
 	return s.newProof(receipt, owner, secret)

@@ -23,6 +23,7 @@ func Inherit(row, from *pb.Keyspace) {
 	// An update changes these, but only in the row of the last tier.
 	row.Grow = from.Grow
 	row.RequireReceipt = from.RequireReceipt
+	row.WritersNeedReceipt = from.WritersNeedReceipt
 	row.Restricted = from.Restricted
 	row.Retired = from.Retired
 }

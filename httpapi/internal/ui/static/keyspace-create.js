@@ -119,7 +119,7 @@ function request(body, redeemable) {
     case_insensitive: option(body, "case_insensitive"),
     no_leading_zero: option(body, "no_leading_zero"),
     redeemable: redeemable || undefined,
-    restricted: option(body, "restricted"),
+    restricted: redeemable ? control(body, "restricted").checked : undefined,
     standalone: option(body, "standalone"),
   };
 }
