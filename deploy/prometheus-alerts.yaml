@@ -205,7 +205,7 @@ groups:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsclusterclockahead
           summary: The replicated clock is {{ $value | humanizeDuration }} ahead of the nodes'
           description: >-
-            Links expire by it, and are deleted 30 days later. Correct the nodes' clocks, then run
+            Links and tokens expire by it. Correct the nodes' clocks, then run
             'kgs cluster clock --set'.
 
       - alert: KgsKeysLow

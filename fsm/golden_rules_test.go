@@ -65,6 +65,7 @@ var ruleLogs = []ruleLog{
 	{16, "many-records", writeRefusedRecord, pretendRecords(11_000_000)},
 	{17, "url-steps", writeTwoURLSteps, nil},
 	{18, "wrapped-codes", writeWrappedBatch, nil},
+	{19, "expired-link", writeLinkExpiredLongAgo, nil},
 }
 
 // KGS_UPDATE=1 writes missing files. Existing files never change.
@@ -183,6 +184,16 @@ func writeUsedUpLink(g *goldenLog) {
 	g.expect(pb.Code_GENERATED_KEY_BOUND, cmd(&pb.CreateLink{FindIfExists: true, Keyspace: digits, Link: once}))
 	g.apply(cmd(&pb.CreateLink{Alias: "once", Link: once}))
 	g.expect(pb.Code_OK, visit("once"))
+}
+
+// Before KeptByDefault, a cluster without a retention deletes a link 30 days after its expiry.
+func writeLinkExpiredLongAgo(g *goldenLog) {
+	g.expect(pb.Code_OK, limited("sale", &pb.Link{ExpiresAt: g.now + minute}))
+	for range 3 {
+		g.now += ExpiredKept.Milliseconds()
+		g.apply(generate(digits, 1))
+	}
+	g.expect(pb.Code_LINK_NOT_FOUND, visit("sale"))
 }
 
 // Before MarginPerRecovery, a new key space skips one margin, however many recoveries there were.

@@ -79,6 +79,7 @@ func TestALinkRedirectsWithinItsTimes(t *testing.T) {
 
 func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 	d := newDriver(t)
+	d.ok(keep(ShortestRetention, false))
 	d.findURL("none") // creates the URL index
 	for i := range 30 {
 		d.ok(cmd(&pb.CreateLink{
@@ -113,6 +114,7 @@ func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 // Each entry deletes only a few expired links, so a large number of them does not block other commands.
 func TestBuryingIsSpreadOverEntries(t *testing.T) {
 	d := newDriver(t)
+	d.ok(keep(ShortestRetention, false))
 	for i := range 100 {
 		d.ok(cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{Url: "u"}, Ttl: 1}))
 	}
@@ -127,6 +129,7 @@ func TestBuryingIsSpreadOverEntries(t *testing.T) {
 // back below that position to check this.
 func TestASweepPassesNoDeletedRows(t *testing.T) {
 	d := newDriver(t)
+	d.ok(keep(ShortestRetention, false))
 	var commands []*pb.Command
 	for i := range 200 {
 		commands = append(commands, cmd(&pb.CreateLink{

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -24,7 +25,7 @@ func (w *world) withCampaigns(c *pb.Command) *pb.Command {
 		targets := []*string{nil, new(""), new("https://a.example/")}
 		c.GetPutDomain().ExpiredUrl, c.GetPutDomain().PausedUrl = pick(w, targets, "expired target"), pick(w, targets, "paused target")
 	case w.chance(40, "retention"):
-		kept := pick(w, []Retention{0, DefaultRetention, DefaultRetention, 2 * DefaultRetention, LongestRetention + 1, KeptForever}, "kept")
+		kept := pick(w, []Retention{0, ShortestRetention, ShortestRetention, 2 * ShortestRetention, LongestRetention + 1, KeptForever}, "kept")
 		return keep(kept, w.chance(2, "force"))
 	}
 	return c
@@ -50,10 +51,10 @@ func (d *driver) isSwept(key string) bool {
 
 func TestExpiredLinksAreKeptAsLongAsTheClusterSays(t *testing.T) {
 	d := newDriver(t)
-	d.refused(pb.Code_INVALID, keep(DefaultRetention-1, true))
+	d.refused(pb.Code_INVALID, keep(ShortestRetention-1, true))
 	d.ok(limited("early", &pb.Link{ExpiresAt: d.now + minute}))
 	d.ok(limited("late", &pb.Link{ExpiresAt: d.now + 50*oneDay}))
-	d.ok(keep(2*DefaultRetention, false))
+	d.ok(keep(2*ShortestRetention, false))
 	d.pass(59)
 	check.False(t, d.isSwept("early"), "the link is swept")
 	d.pass(1)
@@ -65,14 +66,15 @@ func TestExpiredLinksAreKeptAsLongAsTheClusterSays(t *testing.T) {
 	d.pass(1000)
 	check.False(t, d.isSwept("late"), "the link is swept")
 	d.ok(keep(LongestRetention, false)) // shorter, but it deletes nothing
-	d.refused(pb.Code_LINKS_DUE, keep(DefaultRetention, false))
+	d.refused(pb.Code_LINKS_DUE, keep(ShortestRetention, false))
 	check.Equal(t, d.m.Retention(), LongestRetention)
-	d.ok(keep(DefaultRetention, true))
+	d.ok(keep(ShortestRetention, true))
 	check.True(t, d.isSwept("late"), "the link is swept")
 }
 
 func TestAnImportedLinkMayHaveExpiredWithinTheRetention(t *testing.T) {
 	d := newDriver(t)
+	d.ok(keep(ShortestRetention, false))
 	d.pass(1000)
 	old := func() *pb.Command {
 		return imported("old", &pb.Link{ExpiresAt: d.now - 400*oneDay}, &pb.LinkHistory{CreatedAt: d.now - 500*oneDay})
@@ -90,7 +92,7 @@ func TestARestoreTakesTheLongerRetention(t *testing.T) {
 	d.pass(100)
 	long := d.backup()
 
-	d.ok(keep(DefaultRetention, true))
+	d.ok(keep(ShortestRetention, true))
 	d.restored(long, 0)
 	d.pass(1)
 	check.Equal(t, d.m.Retention(), KeptForever)
@@ -116,4 +118,36 @@ func TestAPausedLinkIsNeitherVisitedNorFound(t *testing.T) {
 	pause(false)
 	check.True(t, find().Found, "an existing link was found")
 	check.Equal(t, d.ok(visit("a")).Link.Visits, uint64(1))
+}
+
+func TestExpiredLinksAreKeptUntilAnAdminSetsARetention(t *testing.T) {
+	d := driverOf(t, cmdset.KeptByDefault-1)
+	check.Equal(t, d.m.Retention(), ShortestRetention)
+	d.ok(limited("sale", &pb.Link{ExpiresAt: d.now + minute}))
+
+	d.ok(raise(Version))
+	d.pass(400)
+	check.Equal(t, d.m.Retention(), KeptForever)
+	check.False(t, d.isSwept("sale"), "the link is swept")
+
+	d.refused(pb.Code_LINKS_DUE, keep(ShortestRetention, false))
+	d.ok(keep(ShortestRetention, true))
+	d.pass(1)
+	check.True(t, d.isSwept("sale"), "the link is swept")
+}
+
+func TestARetentionThatAnAdminHasSetStays(t *testing.T) {
+	d := driverOf(t, cmdset.KeptByDefault-1)
+	unset := d.backup()
+	d.ok(keep(ShortestRetention, false))
+	set := d.backup()
+
+	d.ok(raise(Version))
+	check.Equal(t, d.m.Retention(), ShortestRetention)
+	d.restored(unset, 0)
+	check.Equal(t, d.m.Retention(), ShortestRetention)
+
+	other := elsewhere(t)
+	other.restored(set, 1)
+	check.Equal(t, other.m.Retention(), ShortestRetention)
 }

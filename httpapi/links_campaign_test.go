@@ -96,7 +96,7 @@ func TestRetention(t *testing.T) {
 				t.Errorf("%+v, want %s", links[:2], want)
 			}
 		}
-		wantKept(30)
+		wantKept(0)
 		n.send("PUT", path, `{"keep_expired":"52w"}`).wantStatus(200)
 		n.send("GET", path, "").wantBody(`{"keep_expired":"364d"}` + "\n")
 		wantKept(364)

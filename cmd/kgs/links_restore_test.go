@@ -131,6 +131,7 @@ func TestP15_ChangedLinksAreOverwrittenOnlyOnRequest(t *testing.T) {
 
 func TestRestoreNamesWhatIsInTheWay(t *testing.T) {
 	addr := oneNode(t)
+	kgs.Run(t, "", "cluster", "retention", "--set", "30d", "--addr", addr).Want(t, cli.ExitOK)
 	links := linksAt(t, addr)
 	taken := strings.TrimSpace(kgs.Run(t, "", "keys", "take", "--addr", addr).Want(t, cli.ExitOK).Stdout)
 	row := func(key, more string) string {

@@ -75,6 +75,7 @@ func TestTheFirstValidRowGetsARepeatedAlias(t *testing.T) {
 // Only the cluster knows that it refuses these rows.
 func TestARefusedRowLeavesItsAlias(t *testing.T) {
 	addr := oneNode(t)
+	kgs.Run(t, "", "cluster", "retention", "--set", "30d", "--addr", addr).Want(t, cli.ExitOK)
 	links := linksAt(t, addr)
 	const header = "alias,url,created_at,expires_at\n"
 	const expired = "sale,https://old.example/,2020-01-01,2020-02-01\n"

@@ -16,8 +16,7 @@ import (
 
 const expiryHelp = `
 
-30 days after a link expires, it is deleted with its statistics, and its key stays used.
-'kgs cluster retention' can keep expired links longer.`
+An expired link is kept with its statistics, until an admin sets 'kgs cluster retention'.`
 
 func newClusterRetention(f *remote.Flags) *cobra.Command {
 	var set client.Retention
@@ -26,7 +25,7 @@ func newClusterRetention(f *remote.Flags) *cobra.Command {
 		Use:   "retention",
 		Short: "Show or set how long expired links are kept",
 		Long: `Show or set how long the cluster keeps a link after it has expired. Then it deletes the link
-with its statistics. The default is 30 days. A new time also applies to the links that
+with its statistics. The default is forever. A new time also applies to the links that
 have already expired. If a shorter one would delete some at once, it needs --force.`,
 		Example: `  kgs cluster retention
   kgs cluster retention --set 365d

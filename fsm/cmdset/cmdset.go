@@ -264,5 +264,10 @@ const (
 	EarlierReceipts = 20 // a receipt from before a recovery permits a link
 )
 
+// The changes of command set 20 to expired links.
+const (
+	KeptByDefault = 20 // they are kept until an admin sets a retention
+)
+
 // Of returns the command set that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -1939,7 +1939,7 @@ type ClusterState struct {
 	TokensRequired bool `protobuf:"varint,15,opt,name=tokens_required,json=tokensRequired,proto3" json:"tokens_required,omitempty"`
 	// Nobody has said yet whether this cluster is new, or replaces a lost one. Initialize and a restore clear it.
 	Uninitialized bool `protobuf:"varint,155,opt,name=uninitialized,proto3" json:"uninitialized,omitempty"`
-	// As in SetRetention; 0 means 30 days.
+	// As in SetRetention; 0 means for ever, or 30 days before command set 20.
 	ExpiredKept int64 `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
 	// Keys that were taken up to this log index may have been returned and issued again. So the retry of such a
 	// key request does not get its keys again. From command set 7 on.

@@ -13,7 +13,12 @@ const (
 )
 
 // kept returns how long expired links are kept.
-func (m *Model) kept() int64 { return cmp.Or(m.State.ExpiredKept, shortestKept) }
+func (m *Model) kept() int64 {
+	if m.since(20) {
+		return cmp.Or(m.State.ExpiredKept, math.MaxInt64)
+	}
+	return cmp.Or(m.State.ExpiredKept, shortestKept)
+}
 
 func (m *Model) setRetention(op *pb.SetRetention) *pb.Result {
 	if !m.since(11) ||

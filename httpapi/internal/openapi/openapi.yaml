@@ -1083,7 +1083,7 @@ paths:
       tags: [cluster]
       operationId: getRetention
       summary: Get how long expired links are kept
-      description: After this time, an expired link is deleted with its statistics. No new link gets its key.
+      description: After this time, an expired link is deleted with its statistics. No new link gets its key. The default is `forever`.
       parameters: [Consistency]
       responses: &retention
         '200':
@@ -2426,7 +2426,7 @@ components:
         redirect: &redirectStatus {type: integer, format: int64, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
         tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
-        expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`. 30 days later it is deleted with its statistics, unless `/v1/cluster/retention` says otherwise.'}
+        expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`. It is kept with its statistics for as long as `/v1/cluster/retention` says, by default for ever.'}
         ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. It sets `expires_at`, so the link is deleted some time later. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
         max_visits: &maxVisits {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}

@@ -34,7 +34,7 @@ export interface LinkSettings {
   title?: string;
   tags?: string[];
   redirect?: 301 | 302 | 307 | 308;
-  /** 30 days later, unless the cluster keeps it longer, the link is deleted with its statistics. */
+  /** The link is kept afterwards, unless an admin has set a retention. */
   expires_at?: Date | string;
   /** Instead of `expires_at`: a duration such as `"24h"`. */
   ttl?: string;

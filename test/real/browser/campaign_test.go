@@ -19,7 +19,7 @@ func lookAfterCampaign(t *testing.T, width int64) {
 	p := open(t, width, node.URL+"/ui/#links?domain=go.example.com")
 	p.until(`$("#create [name=domain]").value === "go.example.com"`)
 	p.click("#show-options")
-	p.shows("#options", "deleted with its statistics 30 days after")
+	p.shows("#options", "Expired links are kept for ever")
 	p.fill("#create [name=alias]", "sale")
 	p.fill("#create [name=utm_campaign]", "a&b")
 	p.fill("#create [name=url]", "https://old.example/p?x=%7e+1&utm_source=a+b&&utm_term=t&y#f?utm_term=z")

@@ -11,14 +11,14 @@ import (
 )
 
 func TestPeriods(t *testing.T) {
-	for period, want := range map[Period]bool{0: false, Default - 1: false, Default: true, Longest: true, Longest + 1: false, Forever: true} {
+	for period, want := range map[Period]bool{0: false, Shortest - 1: false, Shortest: true, Longest: true, Longest + 1: false, Forever: true} {
 		txntest.Equal(t, period.IsValid(), want)
 	}
-	txntest.Equal(t, Of(&pb.ClusterState{}), Default)
+	txntest.Equal(t, Of(&pb.ClusterState{}), Shortest)
 	link := &pb.Link{ExpiresAt: 7}
-	txntest.Equal(t, Default.DeletesAt(link), 2_592_000_007)
-	txntest.Equal(t, Default.Cutoff(2_592_000_007), 7)
-	txntest.Equal(t, Default.DeletesAt(&pb.Link{}), 0)
+	txntest.Equal(t, Shortest.DeletesAt(link), 2_592_000_007)
+	txntest.Equal(t, Shortest.Cutoff(2_592_000_007), 7)
+	txntest.Equal(t, Shortest.DeletesAt(&pb.Link{}), 0)
 	txntest.Equal(t, Forever.DeletesAt(link), 0)
 	txntest.Equal(t, Forever.Cutoff(-5) < 0, true) // a clock before 1970 must not make it overflow
 }
@@ -38,21 +38,21 @@ func TestAShorterPeriodDeletesLinksOnlyByForce(t *testing.T) {
 			}
 		})
 	}
-	set(pb.Code_INVALID, Default-1, true)
+	set(pb.Code_INVALID, Shortest-1, true)
 	set(pb.Code_OK, Forever, false)
 	expire(2, 100*day)
 	expire(maxCounted, 50*day)
 	set(pb.Code_OK, 100*day+1, false)
 	txntest.Equal(t, set(pb.Code_LINKS_DUE, 100*day, false), "2")
-	txntest.Equal(t, set(pb.Code_LINKS_DUE, Default, false), "1000 or more")
+	txntest.Equal(t, set(pb.Code_LINKS_DUE, Shortest, false), "1000 or more")
 	txntest.Equal(t, Of(log.Tx.State), 100*day+1)
-	set(pb.Code_OK, Default, true)
-	set(pb.Code_OK, Default+1, false) // a longer one deletes nothing, although links are due
+	set(pb.Code_OK, Shortest, true)
+	set(pb.Code_OK, Shortest+1, false) // a longer one deletes nothing, although links are due
 }
 
 func TestARestoreKeepsTheLongerValidPeriod(t *testing.T) {
 	for _, c := range []struct{ own, backup, want Period }{
-		{0, 0, 0}, {0, Forever, Forever}, {Forever, Default, Forever}, {Default, Longest + 1, Default},
+		{0, 0, 0}, {0, Forever, Forever}, {Forever, Shortest, Forever}, {Shortest, Longest + 1, Shortest},
 	} {
 		txntest.Equal(t, Restored(&pb.ClusterState{ExpiredKept: int64(c.own)}, &pb.BackupHeader{ExpiredKept: int64(c.backup)}), int64(c.want))
 	}

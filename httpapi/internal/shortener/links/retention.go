@@ -73,7 +73,7 @@ func parseRetention(text string) (fsm.Retention, error) {
 	kept := fsm.Retention(d.Milliseconds())
 	if err != nil || d%day != 0 || !kept.IsValid() {
 		return 0, problem.Field("keep_expired").Value("%.40q", text).Invalidf("want whole days from %s to %s, or %s",
-			formatRetention(fsm.DefaultRetention), formatRetention(fsm.LongestRetention), forever)
+			formatRetention(fsm.ShortestRetention), formatRetention(fsm.LongestRetention), forever)
 	}
 	return kept, nil
 }

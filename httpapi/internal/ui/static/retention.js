@@ -8,7 +8,7 @@ import { mistake } from "./problem.js";
 import { limitedTo, may } from "./session.js";
 
 const path = "v1/cluster/retention";
-let days = 30; // Infinity: for ever
+let days = Infinity; // for ever
 let saves = 0; // an answer to an earlier read is out of date
 
 const sentence = () => (days === Infinity ? "Expired links are kept for ever." : `A link is deleted with its statistics ${plural(days, "day")} after it expires.`);

@@ -41,7 +41,7 @@ class LinkSettings(TypedDict, total=False):
     title: str
     tags: list[str]
     redirect: Literal[301, 302, 307, 308]
-    expires_at: date | str  # 30 days later, unless the cluster keeps it longer, the link is deleted
+    expires_at: date | str  # the link is kept afterwards, unless an admin has set a retention
     ttl: timedelta | str  # instead of expires_at: a duration such as "24h"
     not_before: date | str
     max_visits: int

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 	"github.com/kgs-cluster/kgs/internal/tempfile"
@@ -72,24 +71,19 @@ func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	return nil
 }
 
-// askCutoff returns predictor.cutoff. Without an answer, it assumes the default retention.
+// askCutoff returns predictor.cutoff. Without an answer, it assumes that expired links are kept.
 func askCutoff(ctx context.Context, s *remote.Session, o options) time.Time {
-	byDefault := time.UnixMilli(fsm.DefaultRetention.Cutoff(o.Now.UnixMilli()))
 	if o.commands == 0 { // askCluster has waited in vain
-		return byDefault
+		return time.Time{}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 
 	retention, _ := s.Retention(ctx)
-	if retention.KeepExpired == client.KeepForever {
-		return time.Time{}
-	}
-
 	kept, err := timetext.ParseDuration(retention.KeepExpired)
-	if err != nil {
-		return byDefault
+	if err != nil { // also for client.KeepForever
+		return time.Time{}
 	}
 	return o.Now.Add(-kept)
 }
