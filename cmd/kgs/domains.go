@@ -128,9 +128,9 @@ func newDomainsDelete(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete DOMAIN",
 		Short: "Delete a domain that has no links",
-		Long: `Delete a domain that has no links, tokens or webhooks. Its host then serves the links of the
-default domain, so remove its DNS record first. For a former host of --base-url, delete its
-certificate.`,
+		Long: `Delete a domain that has no links, tokens or webhooks. If it has ever had a link, its host
+then answers 404. Otherwise the host serves the default domain again. For a former host of
+--base-url, delete its certificate.`,
 		Example: `  kgs links delete --domain go.example.com --all --yes
   kgs domains delete go.example.com`,
 		Args:              cli.Args("DOMAIN"),

@@ -13,7 +13,13 @@ import (
 )
 
 // Set is an immutable copy of the domains, without their numbers of links. A nil set is empty.
-type Set struct{ rows map[string]*pb.Domain }
+type Set struct {
+	rows    map[string]*pb.Domain
+	deleted map[string]bool
+}
+
+// IsDeleted reports whether a name belonged to a domain that has had links, and has not been added again.
+func (s *Set) IsDeleted(name string) bool { return s != nil && s.deleted[name] }
 
 // Get returns the row of a domain, which must not be modified, or nil.
 func (s *Set) Get(name string) *pb.Domain {
@@ -29,8 +35,8 @@ func (s *Set) Names() iter.Seq[string] { return maps.Keys(cmp.Or(s, &Set{}).rows
 // Publish makes the current domains visible to readers.
 func (t *Table) Publish() {
 	var set *Set
-	if len(t.rows) > 0 {
-		set = &Set{make(map[string]*pb.Domain, len(t.rows))}
+	if len(t.rows) > 0 || len(t.deleted) > 0 {
+		set = &Set{rows: make(map[string]*pb.Domain, len(t.rows)), deleted: maps.Clone(t.deleted)}
 		for name, row := range t.rows {
 			set.rows[name] = proto.CloneOf(row)
 			set.rows[name].Links = 0

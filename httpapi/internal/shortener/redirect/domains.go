@@ -62,6 +62,9 @@ func (h *Handler) visitedLink(ctx context.Context, c echo.Context, key string) (
 		id, link, err = h.node.Link(ctx, cluster.Local, fsm.LinkID(domain, key))
 		now := h.node.DomainSet()
 		if now == set || !again || err != nil && !errors.Is(err, fsm.ErrLinkNotFound) {
+			if errors.Is(err, fsm.ErrLinkExpired) && now.IsDeleted(domain) {
+				err = fsm.ErrLinkDeleted // like all its other links
+			}
 			return id, link, err
 		}
 		set = now

@@ -18,17 +18,35 @@ func domainAt(set *fsm.DomainSet, authority string) string {
 	if set == nil {
 		return ""
 	}
-	host, _ := weburl.CutPort(authority)
-	if name := set.Get(strings.ToLower(strings.TrimSuffix(host, "."))).GetName(); name != fsm.DefaultDomain {
+	if name := set.Get(hostName(authority)).GetName(); name != fsm.DefaultDomain {
 		return name
 	}
 	return ""
 }
 
-// HostDomain returns the domain of the host that a visitor has asked for. Any host that is not
-// in set serves the default domain, "".
+// hostName returns the host of an authority in the form of a domain's name.
+func hostName(authority string) string {
+	host, _ := weburl.CutPort(authority)
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// servedAt is domainAt, but also returns a deleted domain that has had links. Its printed short URLs must
+// not lead to the default domain's links with the same keys. The exception is a host that this node's
+// settings give to the default domain.
+func (s *Site) servedAt(set *fsm.DomainSet, authority string) string {
+	if domain := domainAt(set, authority); domain != "" || set == nil {
+		return domain
+	}
+	if name := hostName(authority); set.IsDeleted(name) && !s.hasHost(name) {
+		return name
+	}
+	return ""
+}
+
+// HostDomain returns the domain of the host that a visitor has asked for. That may be a deleted domain,
+// which has no links. Any other host that is not in set serves the default domain, "".
 func (s *Site) HostDomain(c echo.Context, set *fsm.DomainSet) string {
-	domain := domainAt(set, c.Request().Host)
+	domain := s.servedAt(set, c.Request().Host)
 	if domain != "" || set == nil {
 		return domain
 	}
@@ -36,7 +54,7 @@ func (s *Site) HostDomain(c echo.Context, set *fsm.DomainSet) string {
 		return ""
 	}
 	respond.KeepPrivate(c) // also in the default domain, whose link a cache would serve for all domains
-	return domainAt(set, s.forwardedHost(c.Request()))
+	return s.servedAt(set, s.forwardedHost(c.Request()))
 }
 
 // DomainName returns the stored name for what a client calls a domain. The hosts of the default

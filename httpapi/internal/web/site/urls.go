@@ -58,7 +58,7 @@ func (s *Site) usedHost(r *http.Request) string { return cmp.Or(s.forwardedHost(
 // defaultHost returns a host of the default domain, for nodes without a base URL.
 func (s *Site) defaultHost(r *http.Request) string {
 	for _, host := range [...]string{s.usedHost(r), r.Host} {
-		if domainAt(s.node.DomainSet(), host) == "" {
+		if s.servedAt(s.node.DomainSet(), host) == "" {
 			return host
 		}
 	}
