@@ -64,7 +64,7 @@ func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
 		t.Run(route, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				node := newStockedNode(t)
-				s := node.server(t, Config{Auth: true})
+				s := node.server(t, Config{Auth: true, BaseURL: base})
 				method, _, _ := strings.Cut(route, " ")
 				sendAs := func(token string) exchange {
 					return send(t, s, method, node.fill(change.path), node.fill(change.body), "X-Api-Key: "+token, "Idempotency-Key: K")

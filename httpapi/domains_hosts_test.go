@@ -1,9 +1,13 @@
 package httpapi
 
 import (
+	"net/http/httptest"
+	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 func TestHostOfADeletedDomain(t *testing.T) {
@@ -24,5 +28,39 @@ func TestHostOfADeletedDomain(t *testing.T) {
 		// An admin can give the host to the default domain.
 		n.s = serverWith(t, Config{Service: n.Node, BaseURL: "https://go.example"})
 		check.Equal(t, n.visit("GET", "go.example", "/abc").Header().Get("Location"), "https://first.example/")
+	})
+}
+
+func TestAddingADomainSparesTheHostsOfShortURLs(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := startCluster(t, 1).Node("n1")
+		admin := check.Must(node.CreateToken(harness.Patient(t), &pb.CreateToken{Role: pb.Role_ADMIN})).Text
+		send := func(s *Server, url, body string) *httptest.ResponseRecorder {
+			w, r := httptest.NewRecorder(), httptest.NewRequest("POST", url, strings.NewReader(body))
+			r.Header.Set("Authorization", "Bearer "+admin)
+			r.Header.Set("Content-Type", "application/json")
+			s.ServeHTTP(w, r)
+			return w
+		}
+		add := func(s *Server, name string) string {
+			return send(s, "http://localhost/v1/domains", `{"name":"`+name+`"}`).Body.String()
+		}
+		const added, refused = `"created_at"`, "--base-url"
+		trial, guarded := serverWith(t, Config{Service: node}), serverWith(t, Config{Service: node, Auth: true})
+
+		check.Contains(t, add(guarded, "early.example"), added)
+		check.Equal(t, send(trial, "http://Go.example:8080/v1/links", `{"url":"https://a.example/"}`).Code, 201)
+
+		check.Contains(t, add(trial, "go.example"), refused)
+		check.Contains(t, add(trial, "other.example"), added)
+
+		// This server has not seen the short URL.
+		check.Contains(t, add(guarded, "go.example"), refused)
+		check.False(t, strings.Contains(add(guarded, "early.example"), refused), "a domain that exists needs a base URL")
+
+		named := serverWith(t, Config{Service: node, Auth: true, BaseURL: "https://go.example"})
+		check.Contains(t, add(named, "go.example"), refused)
+		check.Contains(t, add(named, "new.example"), added)
 	})
 }

@@ -112,6 +112,7 @@ func (x *exchanger) serverFor(o operation, rate, guesses float64) *Server {
 	s := x.server(x.t, Config{
 		Service:      x,
 		Auth:         true,
+		BaseURL:      base,
 		RateLimit:    rate,
 		MissLimit:    rate,
 		GuessLimit:   guesses,

@@ -28,7 +28,9 @@ func newDomainsAdd(f *remote.Flags) *cobra.Command {
 		Short: "Add a domain",
 		Long: `Add a domain. Its host then serves only its own links, and no longer those of the default
 domain. Point its DNS record at the cluster first. Nodes with --acme-email then get a
-certificate for it; otherwise add it to your own.`,
+certificate for it; otherwise add it to your own.
+
+Once the default domain has links, the nodes need --base-url, which says what host they use.`,
 		Example: `  kgs domains add go.example.com --root-url https://example.com/
   kgs links create https://example.com/jobs --domain go.example.com --alias jobs`,
 		Args: cli.Args("DOMAIN"),

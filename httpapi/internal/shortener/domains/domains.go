@@ -167,6 +167,10 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 	}
 	if h.Access.IsRepeat(idem) {
 		r = site.AsRepeat(r)
+	} else if put.Create {
+		if err := h.refuseHostInUse(ctx, c, name); err != nil {
+			return nil, err
+		}
 	}
 
 	for _, f := range targets {
@@ -188,6 +192,22 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 	put.Name = name
 	row, outcome := h.Node.PutDomain(ctx, put, idem)
 	return row, respond.MarkOutcome(c, outcome)
+}
+
+// refuseHostInUse refuses a new domain whose host may be in printed short URLs of the default domain.
+func (h *Handler) refuseHostInUse(ctx context.Context, c echo.Context, name string) error {
+	mayServe := func() bool { return h.Site.MayServeDefault(c.Request(), name, access.Guarded(c)) }
+	if !mayServe() {
+		return nil
+	}
+
+	// The read also makes this node catch up, which may show that the domain exists.
+	row, err := h.Access.FindDomain(ctx, cluster.Linearizable, fsm.DefaultDomain)
+	if err != nil || row.Links == 0 || !mayServe() {
+		return err
+	}
+	return problem.DomainExists.Errorf("%s serves the default domain, like every host that is not added, and its short links would stop working there; "+
+		"first start the nodes with --base-url, and name in it the host that those links use", name).Titled("The host may be in use")
 }
 
 // Delete is DELETE /v1/domains/{name}.

@@ -37,6 +37,7 @@ type Site struct {
 	prefix     string                   // the path of baseURL, such as "/go"
 	ownPaths   map[weburl.Origin]string // the origins of the default domain, each with the path that leads to this service
 	members    memberOrigins
+	shown      shownHosts
 	trusted    []netip.Prefix
 	countryOf  func(netip.Addr) string
 	pages      *http.CrossOriginProtection // without authentication: the sites whose pages may send changes

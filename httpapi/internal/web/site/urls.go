@@ -25,7 +25,12 @@ func (s *Site) ShortURL(r *http.Request, id string) string {
 	if s.baseURL != "" {
 		return s.baseURL + "/" + key
 	}
-	return s.scheme(r) + "://" + s.defaultHost(r) + "/" + key
+
+	host := s.defaultHost(r)
+	if key != "" {
+		s.shown.add(host)
+	}
+	return s.scheme(r) + "://" + host + "/" + key
 }
 
 // FixesShortURLs reports whether short URLs are the same for all clients. If not, they depend
