@@ -1705,7 +1705,7 @@ paths:
       tags: [health]
       operationId: readyz
       summary: Check that the node can serve requests
-      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side, X-Kgs-Catch-Up, X-Kgs-Closed-Ports]
+      x-headers: [X-Kgs-Cluster, X-Kgs-Voters, X-Kgs-Other-Side, X-Kgs-Catch-Up, X-Kgs-Closed-Ports, X-Kgs-Damaged]
       parameters: [Verbose]
       responses:
         '200':
@@ -2118,6 +2118,7 @@ components:
     X-Kgs-Cluster: {description: 'The id of the cluster, once the node has one.', schema: {type: string}, example: c65064f829aa5668}
     X-Kgs-Other-Side: {description: 'Present if the node has no leader, and knows that another side of a split brain runs. Start no further node then.', schema: {type: string}, example: 'true'}
     X-Kgs-Catch-Up: {description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.', schema: {type: string}, example: running}
+    X-Kgs-Damaged: {description: 'Present if a file of the node is damaged. The node may be ready, but it can stop at any time, so no other node can be lost on its account.', schema: {type: string, enum: ['true']}, example: 'true'}
     X-Kgs-Closed-Ports: {description: 'The members that the node reaches over existing connections, but to which it cannot open new ones. Each comes with its cluster port. Absent if there are none.', schema: {type: string}, example: 'n2=9080,n3=9080'}
     X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer, format: int64}, example: 12}

@@ -129,17 +129,6 @@ func TestClusterWithTwoSides(t *testing.T) {
 	p.shows(".node .problem", "Another side of this cluster runs on n2 at ")
 }
 
-func TestTheVerdictDoesNotCountOnADamagedVoter(t *testing.T) {
-	t.Parallel()
-	p := open(t, 360, single(t).URL+"/ui/#cluster")
-	p.inventCluster(newestCommands)
-	p.run(`for (const id of ["n2", "n3"]) cluster.nodes.push({ ...cluster.nodes[0], id, role: "follower" })`)
-	p.shows("#verdict", "can lose 1 more node")
-
-	p.run(`send([], [{ name: "KgsDiskDamaged", node: "n3", message: "the disk of n3 may be failing" }])`)
-	p.shows("#verdict[data-state=tight]", "a damaged file may stop n3, so no other node can be lost")
-}
-
 // The Cluster view begins with the warnings of the API, as text, and marks the facts of a node that they are about.
 func TestWarnings(t *testing.T) {
 	t.Parallel()

@@ -58,6 +58,10 @@ type Check struct {
 	// It does not affect OK.
 	ClosedPorts string
 
+	// Damaged means that the others cannot count on this node; see peers.ErrDamaged. It does not affect OK,
+	// because the node still serves, and an admin may need it for a backup or an export.
+	Damaged bool
+
 	// private replaces Detail in the status, which needs a token, and in the log. It quotes an
 	// error of the disk or the network, which can name paths and addresses.
 	private string
@@ -69,6 +73,7 @@ func (c Check) fullDetail() string { return cmp.Or(c.private, c.Detail) }
 type Dir interface {
 	Fault() error
 	Stall() error
+	Damage() error
 }
 
 // Freshness is how current this node is. Package reads documents the methods.
@@ -224,6 +229,10 @@ func (m *Monitor) checkDisk() Check {
 	check := Check{Name: "disk", OK: true}
 	if speed := m.Writes.Speed(); speed.IsSlow() {
 		check.Remark = "slow: " + describeWrite(speed)
+	}
+	if m.Dir.Damage() != nil {
+		check.Damaged = true
+		check.Remark = "damaged: see 'kgs status'"
 	}
 	return check
 }

@@ -27,6 +27,7 @@ type facts struct {
 }
 
 func (f facts) Fault() error               { return f.fault }
+func (f facts) Damage() error              { return nil }
 func (f facts) Stall() error               { return f.stall }
 func (f facts) Age() (time.Duration, bool) { return f.age, f.leading }
 func (f facts) Silence() time.Duration     { return f.silence }

@@ -159,6 +159,12 @@ func (m *Manager) checkMajority(ctx context.Context, r removal, left []raft.Serv
 	asked.Wait()
 	var sick []string
 	for i, problem := range peers.Problems(members, m.cfg.Self) {
+		// The data directory of a member that rejoins is gone already. Two damaged voters must not
+		// prevent each other's repair.
+		if r.disk != "" && errors.Is(problem, peers.ErrDamaged) {
+			problem = nil
+		}
+
 		// This leader can go on with its existing connections, but the next leader needs new connections.
 		closed := members[i].ClosedPort(members, peers.All)
 		if problem == nil && closed != "" && r.id == m.cfg.Self {

@@ -30,14 +30,17 @@ type Member struct {
 // ErrSentState is the problem of a member that needs a snapshot.
 var ErrSentState = errors.New("it is being sent the whole state")
 
+// ErrDamaged is the problem of a member that works, but stops as soon as it reads a damaged file.
+var ErrDamaged = errors.New("a file of its state is damaged, which can stop it at any time")
+
 // The states of a member that is being sent a snapshot. The API shows these words.
 const (
 	CatchUpRunning  = "running"
 	CatchUpRetrying = "retrying" // an attempt has failed
 )
 
-// Problem returns nil if the member is healthy: it has no fault, and makes progress. Package
-// health defines both.
+// Problem returns nil if the member is healthy: it has no fault, makes progress, and knows of no damage.
+// Package health defines the first two. ErrDamaged means that the member has no other problem.
 func (m Member) Problem() error {
 	if err := m.Fault(); err != nil {
 		return err
@@ -50,6 +53,9 @@ func (m Member) Problem() error {
 	}
 	if m.Status.Stall != "" {
 		return errors.New(m.Status.Stall)
+	}
+	if m.Status.GetReport().GetDamage() != "" {
+		return ErrDamaged
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (l *List) checkBackupAge(f Facts) {
 	for _, n := range f.Status.Nodes {
 		switch {
 		case n.Report == nil, n.Report.DamagedRows, !isBackupOverdue(n.Report, f.now()):
-		case !n.Healthy: // checkHealth names the cause
+		case !n.Healthy && !n.OnlyDamaged: // checkHealth names the cause
 		case someHaveRecent && n.Report.Uptime < minBackupDelay: // it makes up for the time that it was down
 		case n.Report.Process.LastBackup.IsZero():
 			findings = append(findings, n.ID+" has none yet")

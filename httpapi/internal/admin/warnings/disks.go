@@ -73,7 +73,7 @@ func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string
 		}
 
 		others++
-		if n.Healthy {
+		if n.Healthy || n.OnlyDamaged { // two damaged nodes must not wait for each other
 			healthy++
 		}
 	}

@@ -77,7 +77,7 @@ func staysLeaderless(status cluster.Status) bool {
 		return false
 	}
 
-	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy }
+	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy || n.OnlyDamaged }
 	return len(missingMajority(status)) > 0 || !slices.ContainsFunc(status.Nodes, isHealthy)
 }
 
@@ -130,6 +130,8 @@ func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 		w.Command = "journalctl -u kgs -n 20"
 	case n.Report != nil && n.Report.DiskFull:
 		return // checkDisks names the cause
+	case n.OnlyDamaged:
+		return // checkDamage names the cause
 	case n.ClosedPort != "" && n.Problem == n.ClosedPort:
 		return // checkPort names the cause
 	default:

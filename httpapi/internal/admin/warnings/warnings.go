@@ -148,7 +148,7 @@ func isIncomplete(f Facts) bool {
 			return true
 		}
 		if n.ID == f.Self {
-			isCurrent = n.Healthy
+			isCurrent = n.Healthy || n.OnlyDamaged
 		}
 	}
 	return f.StateUnread || !isCurrent

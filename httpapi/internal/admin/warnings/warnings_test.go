@@ -202,7 +202,10 @@ func TestDisks(t *testing.T) {
 		{"full", func(w *world) {
 			w.n2.Healthy, w.n2.Report.DiskFull, w.n2.Report.DiskFree = false, true, 0
 		}, "KgsDiskFull n2"},
-		{"damaged", func(w *world) { w.n2.Report.Damage = "input/output error" }, "KgsDiskDamaged n2"},
+		{"damaged", func(w *world) {
+			w.n2.Report.Damage = "input/output error"
+			w.n2.Healthy, w.n2.OnlyDamaged = false, true
+		}, "KgsDiskDamaged n2"},
 	})
 }
 

@@ -20,9 +20,8 @@ export function updateCluster(status, node) {
   const now = performance.now();
   const nodes = status.nodes.toSorted((a, b) => a.id.localeCompare(b.id, "en", { numeric: true }));
   headline(status, nodes);
-  const withDamage = toleranceWithDamage(nodes, status.warnings ?? []);
-  put($("verdict"), withDamage || tolerance(nodes, status.leader));
-  $("verdict").dataset.state = spare(nodes) < 0 ? "bad" : spare(nodes) === 0 || withDamage ? "tight" : "good";
+  put($("verdict"), tolerance(nodes, status.leader));
+  $("verdict").dataset.state = spare(nodes) < 0 ? "bad" : spare(nodes) === 0 ? "tight" : "good";
   const newest = newestApplied(status, nodes);
   const mixed = new Set(nodes.map((n) => n.version).filter(Boolean)).size > 1;
   for (const n of nodes) {
@@ -71,18 +70,6 @@ function tolerance(nodes, leader) {
   if (left === 0) return `one failure stops all writes: all ${voters.length} voters are needed; add nodes to have 3 or 5`;
   if (sick.length > 0) return `can lose ${more}; ${unhealthy}`;
   return `can lose ${more}`;
-}
-
-// toleranceWithDamage replaces the promise that a node can be lost, if that counts on a voter with a damaged file.
-// Otherwise it returns "".
-function toleranceWithDamage(nodes, warnings) {
-  const isDamaged = (n) => warnings.some((w) => w.name === "KgsDiskDamaged" && w.node === n.id);
-  const damaged = nodes.filter((n) => n.role !== "nonvoter" && n.healthy && isDamaged(n)).map((n) => n.id);
-  if (damaged.length === 0 || spare(nodes) <= 0) return "";
-
-  const cause = `a damaged file may stop ${damaged.join(" and ")}`;
-  const left = spare(nodes) - damaged.length;
-  return left > 0 ? `can lose ${left === 1 ? "1 more node" : `${left} more nodes`}; ${cause}` : `${cause}, so no other node can be lost`;
 }
 
 // isLed reports whether the leader and most voters answer. They may commit even if they are unhealthy.

@@ -32,6 +32,9 @@ var (
 	errLacksAddresses = errors.New("--addr needs the addresses of all voters")
 )
 
+// errDamaged is why a node that serves requests does not count as ready.
+var errDamaged = errors.New("a damaged file can stop it at any time; 'kgs status' says how to repair it")
+
 // NewCheckCommand returns 'kgs cluster check'.
 func NewCheckCommand(f *remote.Flags) *cobra.Command {
 	var plan rollout
@@ -41,8 +44,8 @@ func NewCheckCommand(f *remote.Flags) *cobra.Command {
 		Short: "Check that the nodes can restart one at a time; if not, print why and exit with code 2",
 		Long: `Check that a majority of the voters stays ready if any one of them stops. Run this before
 a rolling update, as the Helm chart does. It needs no token, but the addresses of all voters.
-It waits until --timeout for nodes that are not ready. It fails while a voter's cluster
-port accepts no new connections, as behind a new firewall.
+It waits until --timeout for nodes that are not ready. A damaged node does not count as ready.
+It fails while a voter's cluster port accepts no new connections, as behind a new firewall.
 
 It also succeeds if none of the host names exists, as before the first deployment, and if
 --from and --to say that the update changes nothing.
@@ -147,6 +150,9 @@ func readinessAt(ctx context.Context, web *http.Client, addr string) readiness {
 	header, err := remote.ProbeHeader(ctx, web, addr, "/readyz?verbose", checkProbeTimeout)
 	if err == nil && header.Get("X-Kgs-Node") == "" {
 		err = errors.New("it does not answer like a kgs node")
+	}
+	if err == nil && header.Get("X-Kgs-Damaged") != "" {
+		err = errDamaged
 	}
 
 	// Such a node may restart. Otherwise Helm could not change a cluster that waits for its restore.
@@ -287,6 +293,8 @@ func (r rollout) remarks(answers []readiness) (remarks []string) {
 		switch {
 		case isFaulty:
 			remarks = append(remarks, unusable(id, a.addr, a.err).Error())
+		case errors.Is(a.err, errDamaged):
+			remarks = append(remarks, fmt.Sprintf("%s does not count as ready: %v", a.node, a.err))
 		case a.hasOtherTLS():
 			remarks = append(remarks, noName(a.addr, a.err))
 		case a.node == "" && (a.exists() || len(r.keep) == 0):

@@ -16,7 +16,7 @@ import (
 )
 
 // fakeNodes returns the addresses of n1, n2 and so on. Each has one letter: it is ready, waiting, stopped, or has no name.
-// With c, it is ready, and finds the port of n1 closed.
+// With c, it is ready, and finds the port of n1 closed. With d, it is ready, but damaged.
 func fakeNodes(t *testing.T, states, voters string) string {
 	var addrs []string
 	for i, state := range states {
@@ -24,6 +24,9 @@ func fakeNodes(t *testing.T, states, voters string) string {
 			w.Header().Set("X-Kgs-Node", fmt.Sprint("n", i+1))
 			if state == 'c' {
 				w.Header().Set("X-Kgs-Closed-Ports", "n1=9080")
+			}
+			if state == 'd' {
+				w.Header().Set("X-Kgs-Damaged", "true")
 			}
 			if state == 'w' {
 				w.Header().Set("X-Kgs-Voters", "n1,n2,n3,n4,n5") // outdated
@@ -59,6 +62,8 @@ func TestCheck(t *testing.T) {
 		{"all are ready", "rrr--", three, "--keep " + three, ""},
 		{"one is stopped", "srr--", three, "--advice Wait. --keep " + three, "not ready: n1. Wait."},
 		{"one has no name", "r-r--", three, "", "not ready: n2"},
+		{"one is damaged", "rrd", three, "", "not ready: n3"},
+		{"one of five is damaged", "rrdrr", five, "", ""},
 		{"one waits", "rrw--", three, "", "not ready: n3"},
 		{"the stopped one restarts first", "rrs--", three, "--first n3", ""},
 		{"another one restarts first", "rsr--", three, "--first n3", "not ready: n2"},

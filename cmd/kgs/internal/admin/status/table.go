@@ -74,10 +74,6 @@ func lagOf(status client.ClusterStatus, n client.Node) (behind uint64, silence t
 
 // toleranceCell says how many nodes can fail, in a style that shows how serious that is.
 func toleranceCell(status client.ClusterStatus, nodes []client.Node) display.Cell {
-	if text := toleranceWithDamage(nodes, status.Warnings); text != "" {
-		return display.Cell{Text: text, Style: display.Warning}
-	}
-
 	cell := display.Cell{Text: tolerance(nodes, status.Leader), Style: display.Good}
 	switch _, _, spare := splitVoters(nodes); {
 	case spare < 0:
