@@ -15,7 +15,6 @@ func TestMisreadFlagsKeepTheirMeaningAndSaySo(t *testing.T) {
 	const (
 		repeatIt = `note: --tag "a,b" is one tag with a comma; for several, repeat --tag`
 		onlyOne  = `note: --tag "a,b" is one tag with a comma; this command takes only one`
-		onlyLast = `note: this command takes one --tag, so it uses only the last, "b"`
 	)
 
 	for _, tt := range []struct{ args, sent, note string }{
@@ -26,10 +25,6 @@ func TestMisreadFlagsKeepTheirMeaningAndSaySo(t *testing.T) {
 		{"links bulk-update --all --add-tag a,b --yes", `["a,b"]`, "repeat --add-tag"},
 		{"links bulk-update --all --remove-tag a,b --yes", `["a,b"]`, "repeat --remove-tag"},
 		{"visits top --tag a,b", "tag=a%2Cb", onlyOne},
-		{"visits top --tag a --tag b", "tag=b", onlyLast},
-		{"visits show --tag a --tag b", "tag=b", onlyLast},
-		{"visits links --tag a --tag b", "tag=b", onlyLast},
-		{"links list --owner a --owner b", "owner=b", "takes one --owner"},
 		{"links create https://go.dev/ --tag a --tag b --title c,d", `["a","b"]`, ""},
 		{"links list --tag a --tag b", "tag=a&tag=b", ""},
 		{"visits top --tag a", "tag=a", ""},

@@ -128,7 +128,6 @@ func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter
 	flags.StringVar(&into.State, "state", "", "only links in this `STATE`: active, scheduled, paused, expired or used_up")
 	flags.Var((*timeFlag)(&into.CreatedSince), "created-since", "only links created at or after this `TIME`")
 	flags.Var((*timeFlag)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
-	countRepeats(flags, valueFilters...)
 
 	cli.CompleteFlag(cmd, "state", cobra.FixedCompletions(linkStates, cobra.ShellCompDirectiveNoFileComp))
 	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))

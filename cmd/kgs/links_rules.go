@@ -29,6 +29,9 @@ type ruleList []client.Rule
 
 func (*ruleList) Type() string { return "RULE" }
 
+// CollectsAll implements cli.Collector.
+func (*ruleList) CollectsAll() {}
+
 func (l *ruleList) String() string {
 	var texts []string
 	for _, rule := range *l {

@@ -49,7 +49,6 @@ func (v *visitFlags) register(f *remote.Flags, cmd *cobra.Command, last string) 
 	flags.Var(&v.before, "before", "end before this `TIME` (default: now)")
 	flags.StringVar(&v.zone, "tz", "", "the time `ZONE` of days and dates, such as Asia/Tokyo, UTC or local")
 	flags.BoolVar(&v.bots, "bots", false, "include the visits of bots")
-	countRepeats(flags, "tag")
 	f.Format.RegisterCSV(cmd, &v.csv)
 	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 }

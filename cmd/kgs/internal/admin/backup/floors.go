@@ -14,6 +14,9 @@ type FloorsFlag struct{ cluster.Floors }
 
 func (*FloorsFlag) Type() string { return "POSITION" }
 
+// CollectsAll implements cli.Collector.
+func (*FloorsFlag) CollectsAll() {}
+
 // Register adds the flag.
 func (f *FloorsFlag) Register(cmd *cobra.Command) {
 	cmd.Flags().Var(f, "floor", "`POSITION` below which no keys are issued afterwards, for all key spaces, or for one as NAME=POSITION, or auto; can be repeated")

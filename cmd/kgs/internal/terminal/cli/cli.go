@@ -93,6 +93,9 @@ func execute(ctx context.Context, root *cobra.Command, args []string) (*cobra.Co
 			return cmd, unknownCommandError(cmd, left[0])
 		}
 	}
+	if err := checkGiven(cmd, left); err != nil {
+		return cmd, err
+	}
 	return root.ExecuteContextC(ctx)
 }
 

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// pflag keeps the last value of a repeated flag, and drops the others without a word. That suits a flag that
+// says how to do something, whose value a script may override. But with 'codes revoke --take A --take B', A
+// would stay valid. So a repeated flag is refused, unless it is listed here or its value is a Collector.
+var (
+	// Numbers and switches choose nothing, and lists keep all their values.
+	repeatableTypes = []string{"bool", "boolfunc", "int", "uint", "uint64", "float64", "duration", "stringSlice", "stringArray"}
+
+	overridableFlags = []string{
+		"token", "token-file", "ca", "s3-endpoint", "s3-region", // the connection
+		"format", "tz", "order", "by", "advice", // the output
+		"title", "ttl", "expires-at", "not-before", // properties of what the command creates or changes
+	}
+)
+
+// A Collector is the value of a flag that uses every occurrence of the flag.
+type Collector interface {
+	pflag.Value
+	CollectsAll()
+}
+
+const settingsKey = "settings"
+
+// AllowOverrides marks a command or a group whose flags are all settings, so that the last value of each
+// counts.
+func AllowOverrides(cmd *cobra.Command) {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[settingsKey] = "true"
+}
+
+// checkGiven returns a usage error if the command would drop or change a value that args give to a flag. It
+// sets no flag, and leaves other mistakes to cobra.
+func checkGiven(cmd *cobra.Command, args []string) (refusal error) {
+	for c := cmd; c != nil; c = c.Parent() {
+		if c.Annotations[settingsKey] != "" {
+			return nil
+		}
+	}
+
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.AddFlagSet(cmd.Flags())
+	flags.AddFlagSet(cmd.InheritedFlags())
+
+	given := map[string]string{}
+	_ = flags.ParseAll(args, func(flag *pflag.Flag, value string) error {
+		earlier, isRepeated := given[flag.Name]
+		given[flag.Name] = value
+		if isRepeated && earlier != value && !isRepeatable(flag) {
+			refusal = repeatError(cmd, flag)
+		}
+		return refusal
+	})
+	return refusal
+}
+
+func isRepeatable(flag *pflag.Flag) bool {
+	_, collects := flag.Value.(Collector)
+	return collects || slices.Contains(repeatableTypes, flag.Value.Type()) || slices.Contains(overridableFlags, flag.Name)
+}
+
+func repeatError(cmd *cobra.Command, flag *pflag.Flag) error {
+	advice := "leave one out, or run the command once for each"
+	if kind, _ := pflag.UnquoteUsage(flag); kind == "FILE" {
+		advice = "leave one out, or join the files"
+	}
+	return UsageError(cmd, "--%s can be given only once: %s", flag.Name, advice)
+}
