@@ -46,3 +46,14 @@ func TestFlagsThatMayBeRepeated(t *testing.T) {
 	kgs.Run(t, "", "links", "create", "https://go.dev/", "--addr", url,
 		"--rule", "device=ios https://a.example/", "--rule", "device=android https://b.example/").Want(t, cli.ExitOK)
 }
+
+func TestTextThatIsNotUTF8IsNotSent(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"POST /": func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the command has sent %s", r.URL) },
+	})
+
+	kgs.Run(t, "", "codes", "redeem", "CODE", "--keyspace", "gifts", "--reference", "M\xfcller-1", "--addr", url).
+		Want(t, cli.ExitLocal, "--reference is not valid UTF-8")
+	kgs.Run(t, "", "links", "create", "https://a.example/M\xfcller", "--addr", url).
+		Want(t, cli.ExitServer, "url is not valid UTF-8")
+}

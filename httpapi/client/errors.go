@@ -29,7 +29,8 @@ var (
 	ErrOutcomeUnknown = errors.New("the outcome of the request is unknown")
 )
 
-// Error is a problem returned by a node (RFC 9457).
+// Error is a problem returned by a node (RFC 9457). For text that is not UTF-8, the client itself returns
+// one with CodeInvalidRequest, and sends nothing.
 type Error struct {
 	Status  int    `json:"status"`
 	Code    string `json:"code"` // such as CodeAliasTaken; "" if the response did not come from a kgs node

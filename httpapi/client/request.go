@@ -106,6 +106,9 @@ func (c *call) setJSON(v any) error {
 	if err != nil {
 		return fmt.Errorf("client: %w", err)
 	}
+	if refusal := checkText(v, body); refusal != nil {
+		return refusal
+	}
 	c.setBody(body, "application/json")
 	return nil
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"io"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -60,6 +61,9 @@ func checkGiven(cmd *cobra.Command, args []string) (refusal error) {
 		if isRepeated && earlier != value && !isRepeatable(flag) {
 			refusal = repeatError(cmd, flag)
 		}
+		if !utf8.ValidString(value) && !isPath(flag) {
+			refusal = UsageError(cmd, "--%s is not valid UTF-8: convert it, for example with iconv", flag.Name)
+		}
 		return refusal
 	})
 	return refusal
@@ -68,6 +72,12 @@ func checkGiven(cmd *cobra.Command, args []string) (refusal error) {
 func isRepeatable(flag *pflag.Flag) bool {
 	_, collects := flag.Value.(Collector)
 	return collects || slices.Contains(repeatableTypes, flag.Value.Type()) || slices.Contains(overridableFlags, flag.Name)
+}
+
+// isPath reports whether a flag names a file, whose name may be in any encoding.
+func isPath(flag *pflag.Flag) bool {
+	kind, _ := pflag.UnquoteUsage(flag)
+	return kind == "FILE" || kind == "DIR"
 }
 
 func repeatError(cmd *cobra.Command, flag *pflag.Flag) error {
