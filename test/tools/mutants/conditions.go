@@ -54,7 +54,7 @@ var conditions = []bug{
 	{
 		name:    "blocklist-ignored",
 		words:   "the leader issues keys with blocked words",
-		edits:   []edit{{"cluster/keyspaces.go", "Blocklist:       r.Blocklist,", ""}},
+		edits:   []edit{{"cluster/keyspaces.go", "	op = proto.CloneOf(op)\n", "	op = proto.CloneOf(op)\n	op.Keyspace.Blocklist = nil\n"}},
 		profile: "kills",
 	},
 	{
