@@ -2,6 +2,7 @@ package process
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -61,13 +62,20 @@ func makeUpgradeMistakes(t *testing.T, old, lateAdvice string) {
 	startAll(n1)
 	create(n1, "rolled-back")
 
-	// After a full stop, a majority serves.
+	// After a full stop, one node serves nothing, not even from its own state. A majority serves.
 	for _, node := range c.Nodes {
 		node.Stop()
 	}
 	n1.Binary = ""
+	n1.Start()
+	proc.Until(t, patience, func() (bool, string) {
+		status, answer, err := plainAPI{t: t, url: n1.URL}.send("GET /v1/links/before?consistency=local", "")
+		check.True(t, err != nil || status == http.StatusServiceUnavailable, fmt.Sprintf("the answer %d %s is a 503", status, answer))
+		return err == nil, fmt.Sprint(err)
+	})
 	n2.Binary = ""
-	startAll(n1, n2)
+	startAll(n2)
+	n1.WaitReady(patience)
 	check.Equal(t, clusterStatusAt(t, n1).Commands, cmdset.Oldest)
 	create(n1, "upgraded")
 
