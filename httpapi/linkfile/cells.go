@@ -66,9 +66,9 @@ func checkHost(target string) error {
 	}
 
 	_, host, _ := strings.Cut(target, "://")
-	if end := strings.IndexAny(host, "/?#"); end >= 0 {
-		host = host[:end]
-	}
+	host, _, _ = strings.Cut(host, "/")
+	host, _, _ = strings.Cut(host, "?")
+	host, _, _ = strings.Cut(host, "#")
 
 	at := strings.IndexFunc(host, isStrayInHost)
 	if at < 0 || strings.Contains(host, "@") { // the cluster says that it accepts no password
@@ -101,6 +101,12 @@ func init() {
 }
 
 func timeOf(cell string) (time.Time, error) {
+	if len(cell) == len(time.DateOnly) && cell[4] == '-' { // the most common form need not try the others
+		if day, err := time.Parse(time.DateOnly, cell); err == nil {
+			return day, nil
+		}
+	}
+
 	whole := strings.TrimSuffix(cell, ".0")
 	if n, err := strconv.ParseInt(whole, 10, 64); err == nil { // Unix time, in seconds or milliseconds
 		switch len(whole) {
@@ -209,7 +215,7 @@ var (
 var errorCell = lazy.Regexp(`^(#(N/[ABD]|NV|I/T|YOK|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BUSY|CONNECT|UNKNOWN|SAKNAS|PUUTTUU|N/D|ARG|ADR|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
 
 func isErrorCell(cell string) bool {
-	return strings.ContainsAny(cell, "#:") && errorCell().MatchString(cell)
+	return cell != "" && (cell[0] == '#' || cell[0] == 'E' || cell[0] == 'F') && errorCell().MatchString(cell)
 }
 
 // isBlank reports whether a cell is empty, or stands for an empty one.

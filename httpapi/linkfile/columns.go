@@ -37,6 +37,7 @@ type column struct {
 	ignored bool // by Options.Ignore
 	derived bool // ignored without a note
 	tally   *tally
+	normal  string // a cache of normalLabel
 }
 
 // wrappers are the members in which some APIs put the properties of a link.
@@ -226,6 +227,15 @@ func (c *columns) label(column int) string {
 		return name
 	}
 	return "column " + strconv.Itoa(column+1)
+}
+
+// normalLabel returns the label of a column in normal form.
+func (c *columns) normalLabel(column int) string {
+	about := &c.about[column]
+	if about.normal == "" {
+		about.normal = normal(c.label(column))
+	}
+	return about.normal
 }
 
 // cell returns the tidy cell of a field. It is "" if no column has the field, or if the row

@@ -105,7 +105,7 @@ func (d *draft) rest() (cells []string) {
 			space = ""
 		}
 		if cell != "" {
-			cells = append(cells, normal(d.c.label(i))+"="+strings.Join(strings.Fields(cell), space))
+			cells = append(cells, d.c.normalLabel(i)+"="+strings.Join(strings.Fields(cell), space))
 		}
 	}
 
@@ -209,7 +209,8 @@ func (d *draft) keepBasis() {
 // table for the export of a product, and stored idempotency keys that a repeated import must meet.
 func (d *draft) keepOldReading() {
 	c := d.c
-	if c.lookalike == nil && (!c.exact || c.ownTags) {
+	hadOtherTags := c.exact && !c.ownTags && strings.ContainsAny(c.cell(d.cells, fieldTags), ",|")
+	if c.lookalike == nil && !hadOtherTags {
 		return
 	}
 

@@ -133,7 +133,8 @@ var errNoVisits = errors.New("the link has a visit limit, but the row does not s
 func (d *draft) hidesVisits() bool {
 	c := d.c
 	if c.product != generic {
-		return isBlank(c.cell(d.cells, fieldVisits)) && isBlank(c.cell(d.cells, fieldTotal))
+		isOwnLimit := strings.TrimPrefix(c.normalLabel(c.column(fieldLimit)), metaPrefix) == c.product.limit // or else a person has added it
+		return isOwnLimit && isBlank(c.cell(d.cells, fieldVisits)) && isBlank(c.cell(d.cells, fieldTotal))
 	}
 
 	// An export of kgs leaves out a zero. A table that changes existing links leaves their visits alone.

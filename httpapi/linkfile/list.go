@@ -113,7 +113,7 @@ var (
 // does not remove a full stop, which may belong to the URL, as in /wiki/Apple_Inc. Elsewhere
 // the user has to decide, so the full stop is an error.
 func pastedURL(text string) (string, error) {
-	if strings.LastIndex(text, "://") > len("https") && twoURLs().MatchString(text) {
+	if rest := text[min(len(text), len("https:")):]; strings.Contains(rest, "://") && twoURLs().MatchString(text) {
 		return text, errTwoURLs
 	}
 	if isBare(text) {

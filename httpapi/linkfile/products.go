@@ -23,6 +23,7 @@ type product struct {
 	separators string
 	bareCodes  bool     // its column of short URLs has only short codes
 	forwards   bool     // links forward queries unless a row says otherwise
+	limit      string   // the column with the visit limit, if links can have one
 	inert      bool     // its tables guard against formulas, as Inert does
 	headless   []string // the columns of a table without a header row
 	host       string   // the domain that all its customers share, and that none can take along
@@ -54,6 +55,7 @@ var products = []*product{
 		name:       "shlink",
 		separators: "|,",
 		forwards:   true,
+		limit:      "maxvisits",
 		signs: [][]string{
 			{"longUrl", "shortCode"}, {"longUrl", "shortUrl"}, {"original_url", "short_code"},
 			{"longurl", "shortcode", "domain", "title", "tags"},
@@ -75,7 +77,11 @@ var products = []*product{
 		name:       "bitly",
 		separators: ",",
 		host:       "bit.ly",
-		signs:      [][]string{{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "link"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"}},
+		signs: [][]string{
+			{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"},
+			{"long_url", "link"}, {"longurl", "link", "customlink"}, {"longurl", "link", "createdat"}, {"longurl", "link", "datecreated"},
+		},
+		typedSigns: [][]string{{"longurl", "link"}},
 		harmless:   []string{"references"},
 		redirects:  []string{"deeplinks"},
 	},
@@ -104,6 +110,7 @@ var products = []*product{
 	},
 	{ // developers.short.io
 		name:      "short.io",
+		limit:     "clickslimit",
 		signs:     [][]string{{"originalurl", "path"}, {"originalurl", "shorturl"}},
 		fields:    map[string]string{"clicks": fieldVisits, "redirecttype": fieldRedirect},
 		harmless:  []string{"passwordcontact"},

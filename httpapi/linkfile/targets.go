@@ -56,7 +56,7 @@ func (t *layout) checkURLs(rows [][]string) error {
 	}
 
 	// Open has accepted the original of a file of rejected rows.
-	isCertain := t.reasons || t.product != generic || t.exact
+	isCertain := t.reasons || t.product != generic || t.lookalike != nil || t.exact
 	if !hasRival || isCertain || t.isSettled() {
 		return nil
 	}

@@ -24,14 +24,20 @@ func TestAnAliasMayBeAWordForYesOrNo(t *testing.T) {
 	check.Contains(t, describe("Alias,URL,Short link\nsand,https://a.test/,\n", Options{}), `"alias":"sand"`)
 }
 
-func TestNamesThatPeopleTypeAreNoSignOfShlink(t *testing.T) {
+func TestNamesThatPeopleTypeAreNoSignOfAProduct(t *testing.T) {
 	const row = "\nk,https://a.test/,news;mail\n"
 	want := check.Must(linksOf("alias,url,tags"+row, Options{}))
-	for _, header := range []string{"Short code,Long URL,Tags", "Short code,Original URL,Tags", "short_code,long_url,tags"} {
+	for _, header := range []string{"Short code,Long URL,Tags", "Short code,Original URL,Tags", "short_code,long_url,tags", "alias,Long URL,Tags,Link"} {
 		check.Equal(t, check.Must(linksOf(header+row, Options{KeepCodes: true})), want)
 	}
 
 	check.Contains(t, describe("Long URL,Tags,Domain,Short code,Title\nhttps://a.test/,,,k,\n", Options{}), `"forward_query":true`)
+}
+
+func TestATypedVisitLimitNeedsNoVisits(t *testing.T) {
+	for _, header := range []string{"alias,url,domain", "key,url,domain", "keyword,url,title", "Path,Original URL,Title", "Short code,Long URL,Title"} {
+		check.Contains(t, describe(header+",max_visits\nk,https://a.test/,,5\n", Options{}), `"max_visits":5`)
+	}
 }
 
 func TestOnlyAnExportKeepsTheCommaInATag(t *testing.T) {

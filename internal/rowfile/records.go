@@ -38,6 +38,10 @@ func (r *Records) Peek(i int) Line {
 			text, line.Padding = r.Clean(text)
 		}
 		line.Text = bytes.Clone(text)
+
+		if len(r.ahead) == cap(r.ahead) { // Consume uses up the capacity, so append would allocate for each line
+			r.ahead = slices.Grow(r.ahead, 64)
+		}
 		r.ahead = append(r.ahead, line)
 	}
 	return r.ahead[i]

@@ -34,8 +34,8 @@ func Inert(cell string) string {
 
 // FromInert removes the ' that Inert puts at the start of a cell.
 func FromInert(cell string) string {
-	if formula().MatchString(cell) {
-		return strings.TrimPrefix(cell, "'")
+	if strings.HasPrefix(cell, "'") && formula().MatchString(cell) {
+		return cell[1:]
 	}
 	return cell
 }

@@ -26,6 +26,12 @@ var frame = lazy.Regexp(`^(` + strings.Join([]string{
 	"```\\w*", // Markdown
 }, "|") + `)$`)
 
+// isFrame spares a line with only a key the regular expression.
+func isFrame(value string) bool {
+	isWord := unicode.IsLetter(rune(value[0])) && value[0] < unicode.MaxASCII || unicode.IsDigit(rune(value[0]))
+	return (!isWord || strings.ContainsAny(value, " =")) && frame().MatchString(value)
+}
+
 func isSeparator(c rune) bool { return strings.ContainsRune(separators, c) }
 
 // isBlank also covers invisible characters, such as a byte-order mark and the end-of-file mark

@@ -99,7 +99,7 @@ func (f Form) diagnose(text string) cause {
 		return wrongCase
 	case prefix != "" && f.fits(prefix+text):
 		return noPrefix
-	case missing > 0 && digitsOnly().MatchString(text) && f.hasNumbers() && f.fits(strings.Repeat("0", missing)+text):
+	case missing > 0 && isDigits(text) && f.hasNumbers() && f.fits(strings.Repeat("0", missing)+text):
 		return noZeros
 	case f.hasNumbers() && groupedNumber().MatchString(text):
 		return formatted
@@ -141,7 +141,7 @@ func (f Form) isRatherAWord(text string) bool {
 
 // fitsByChance reports whether a text fits, but is a word or a number although few keys are.
 func (f Form) fitsByChance(text string) bool {
-	return f.fits(text) && (f.isRatherAWord(text) || digitsOnly().MatchString(text) && !f.isNumeric())
+	return f.fits(text) && (f.isRatherAWord(text) || isDigits(text) && !f.isNumeric())
 }
 
 // words splits a text at the characters that no key contains.

@@ -8,15 +8,18 @@ import (
 )
 
 var (
-	digitsOnly = lazy.Regexp(`^\d+$`)
 	// decimalNumber matches 1.2E+5 and 123456.0.
 	decimalNumber = lazy.Regexp(`^(\d([.,]\d+)?[eE]\+\d+|\d+[.,]00?|\d{4,}[.,]0+)$`)
 	// groupedNumber matches 123,456.
 	groupedNumber = lazy.Regexp(`^\d{1,3}([.,' \x{a0}\x{202f}]\d{3})+$`)
 )
 
+func isDigits(text string) bool {
+	return text != "" && !strings.ContainsFunc(text, func(c rune) bool { return c < '0' || c > '9' })
+}
+
 // isNumeric reports whether the keys have only digits after their prefix.
-func (f Form) isNumeric() bool { return digitsOnly().MatchString(f.space.Alphabet) }
+func (f Form) isNumeric() bool { return isDigits(f.space.Alphabet) }
 
 // hasNumbers reports whether a spreadsheet takes some keys for numbers.
 func (f Form) hasNumbers() bool {
@@ -44,7 +47,7 @@ func (f Form) checkPadding() error {
 // asked for them. It returns any other text unchanged.
 func (f Form) pad(text string) string {
 	missing := f.space.KeyLength() - len(text)
-	if !f.padsZeros || missing <= 0 || !digitsOnly().MatchString(text) {
+	if !f.padsZeros || missing <= 0 || !isDigits(text) {
 		return text
 	}
 	return strings.Repeat("0", missing) + text
@@ -54,7 +57,7 @@ func (f Form) pad(text string) string {
 // zeros. No key equals it, neither as a text nor as a number.
 func (f Form) isTooShort(text string) bool {
 	number, hasPrefix := strings.CutPrefix(text, f.space.Prefix)
-	if !f.noLeadingZero || !f.isNumeric() || !hasPrefix || !digitsOnly().MatchString(number) {
+	if !f.noLeadingZero || !f.isNumeric() || !hasPrefix || !isDigits(number) {
 		return false
 	}
 	return len(f.space.Prefix)+len(strings.TrimLeft(number, "0")) < f.space.KeyLength()
