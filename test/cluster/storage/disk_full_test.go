@@ -272,6 +272,7 @@ func TestDiskFullNodeStandsBack(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, time.Second) // ten of them for the others
 		full := c.Followers(c.WaitLeader())[0]
+		harness.MustTake(t, c.Node(full), 1) // from now on each leader leases keys, so WaitEqual awaits its followers
 		disks.Fill(harness.DiskFull, full)
 		harness.WaitDiskFull(t, c.Node(full), true)
 		won := 0

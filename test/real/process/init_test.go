@@ -24,6 +24,8 @@ func TestClusterInit(t *testing.T) {
 	token := strings.TrimSpace(kgs(t, "token", "recover", "--data-dir", c.Nodes[0].Dir))
 	admin := newOnCall(t, c, c.Nodes[0], token)
 	admin.sees("KgsNotInitialized", "")
+	c.Token = token
+	awaitText(t, c.Leader().Output, "waiting for an admin")
 	admin.env.kgsFails(t, "kgs snapshot restore", "keys", "take", "--addr", all, "--timeout", "3s")
 	kgs(t, "health", "--redirects", "--addr", all)
 	kgs(t, "cluster", "check", "--addr", all, "--timeout", "1m")
