@@ -180,7 +180,7 @@ func (w *world) mayLink(c creation, key string, h *holding) bool {
 	case c.isRestored: // it may put the holder's link back
 		return w.hadLink[key]
 	case c.isTaken && c.proof == nil:
-		return !h.space.requireReceipt
+		return !h.space.requireReceipt && (!h.space.hasDefault || c.sender == admin)
 	}
 	return c.proof == h
 }

@@ -32,6 +32,7 @@ type space struct {
 	ignoresCase    bool
 	standalone     bool
 	requireReceipt bool
+	hasDefault     bool // nobody has set requireReceipt, so writers need receipts
 }
 
 // planSpaces draws the key spaces. The last one with links is only created during the run, when some
@@ -43,13 +44,17 @@ func (w *world) planSpaces() {
 
 	early.standalone = w.oneIn(6)
 	for _, s := range w.spaces {
-		s.requireReceipt = !s.standalone && w.oneIn(2)
-		s.definition = wire.Merge(s.definition, wire.Object("standalone", s.standalone, "require_receipt", s.requireReceipt))
+		s.definition = wire.Merge(s.definition, wire.Object("standalone", s.standalone))
+		s.hasDefault = !s.standalone && w.oneIn(3)
+		if !s.hasDefault {
+			s.requireReceipt = !s.standalone && w.oneIn(2)
+			s.definition = wire.Merge(s.definition, wire.Object("require_receipt", s.requireReceipt))
+		}
 	}
 	w.createSpace(early)
 
 	codes := w.drawSpace(gifts, "G-", pick(w, forms[:3]))
-	w.must("POST /v1/keyspaces", wire.Merge(codes.definition, wire.Object("redeemable", true)))
+	w.must("POST /v1/keyspaces", wire.Merge(codes.definition, wire.Object("redeemable", true, "restricted", false)))
 }
 
 func (w *world) drawSpace(name, prefix string, f form) *space {
@@ -101,6 +106,7 @@ func (w *world) changeSpace() {
 	a := w.send("change a key space", admin, request("PATCH /v1/keyspaces/"+s.name, wire.Object(setting, value), ""))
 	if isOK(a) && setting == "require_receipt" {
 		s.requireReceipt = value.(bool)
+		s.hasDefault = false
 	}
 }
 
