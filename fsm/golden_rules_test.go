@@ -66,6 +66,7 @@ var ruleLogs = []ruleLog{
 	{17, "url-steps", writeTwoURLSteps, nil},
 	{18, "wrapped-codes", writeWrappedBatch, nil},
 	{19, "expired-link", writeLinkExpiredLongAgo, nil},
+	{19, "revoked-tokens", writeRestoreOfRevokedToken, nil},
 }
 
 // KGS_UPDATE=1 writes missing files. Existing files never change.
@@ -433,4 +434,14 @@ func writeUpgradeWithRing(g *goldenLog) {
 	g.apply(alias("a"), buildSums())
 	g.apply(visitsOfLinks(visitsAt(g.now, 1, "DE"), "a"))
 	g.apply(raise(9))
+}
+
+// Before RestoredRevocations, a restore keeps a token that the backup lists as revoked.
+func writeRestoreOfRevokedToken(g *goldenLog) {
+	g.apply(createToken("AAAAAAAA", pb.Role_READ, 0))
+	lost := g.twin(g.t)
+	lost.ok(revokeToken("AAAAAAAA"))
+
+	g.restore(pb.Code_OK, lost.backup(), &pb.RestoreBackup{Floor: 1000})
+	g.expect(pb.Code_OK, revokeToken("AAAAAAAA"))
 }

@@ -31,15 +31,16 @@ func (d *driver) allRows() map[store.Table]tableRows {
 func (d *driver) touchEveryTable(round uint64) {
 	d.t.Helper()
 	name := fmt.Sprint("round-", round)
+	revoked := NewToken()
 	d.ok(generate(digits, 1000))
 	leased := d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 10, Jump: round << 50}))
 	for _, c := range []*pb.Command{
 		returnKeys(d.receiptOf(digits, leased), d.keysOf(digits, leased)[0]),
 		cmd(&pb.PutNode{Node: &pb.Node{Id: name, DiskId: name}}),
 		cmd(&pb.PutDomain{Name: name + ".example", Create: true}),
-		createToken(fmt.Sprint("AAAAAAA", round), pb.Role_READ, 0),
-		createToken(fmt.Sprint("BBBBBBB", round), pb.Role_READ, 0),
-		revokeToken(fmt.Sprint("BBBBBBB", round)),
+		supply(NewToken(), 0),
+		supply(revoked, 0),
+		revokeToken(idOf(revoked)),
 		addWebhook(name, allEvents),
 		putCertificateClient(name, "ca"),
 		buildSums(),
@@ -92,6 +93,9 @@ func TestRestoreGivesEveryTableItsFate(t *testing.T) {
 				ok = hasKeys(after, backed[table]) && !maps.Equal(after, backed[table])
 			case schema.Kept:
 				ok = maps.Equal(after, before[table])
+				if table == store.EndedTokens { // the restore adds the backup's revocations
+					ok = hasKeys(after, before[table])
+				}
 			case schema.KeptLarge: // the restore adds its notices
 				ok = hasKeys(after, before[table])
 			case schema.Derived: // a restore without jumps spares no keys

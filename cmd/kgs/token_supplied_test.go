@@ -126,3 +126,30 @@ func TestASuppliedTokenIsRetried(t *testing.T) {
 	args := []string{"token", "create", "--role", "read", "--from-file", "-", "--addr", url}
 	kgs.Run(t, fsm.NewToken(), args...).Want(t, cli.ExitOK, "Id345678")
 }
+
+// The settings of the new nodes still have the first admin token, which the lost cluster had revoked.
+func TestARestoreRevokesTheTokenThatAsksForIt(t *testing.T) {
+	first, successor := fsm.NewToken(), fsm.NewToken()
+	backup := filepath.Join(t.TempDir(), "kgs.backup")
+	serve := func(dir string) *clitest.Node {
+		node := kgs.Serve(t, clitest.ServeArgs(t, dir, "--auth", "on", "--admin-token-file", clitest.WriteFile(t, first)))
+		t.Setenv("KGS_ADDR", node.URL)
+		return node
+	}
+
+	lost := serve(filepath.Join(t.TempDir(), "n1"))
+	kgs.Run(t, successor, "token", "create", "--role", "admin", "--from-file", "-", "--token", first).Want(t, cli.ExitOK)
+	kgs.Run(t, "", "token", "revoke", first[4:12], "--token", successor).Want(t, cli.ExitOK)
+	kgs.Run(t, "", "snapshot", "save", backup, "--token", successor).Want(t, cli.ExitOK)
+	lost.Stop()
+
+	dir := filepath.Join(t.TempDir(), "n1")
+	serve(dir)
+	// The node may finish so soon that it answers the upload with the result.
+	if got := kgs.Run(t, "", "snapshot", "restore", backup, "--yes", "--floor", "auto", "--token", first); got.Code != cli.ExitOK {
+		got.Want(t, cli.ExitUnknown, "kgs token recover")
+	}
+
+	kgs.Run(t, "", "token", "list", "--token", first).Want(t, cli.ExitServer, "revoked")
+	kgs.Run(t, "", "snapshot", "status", "--wait", "--token", awaitAdminToken(t, dir)).Want(t, cli.ExitOK, "done")
+}

@@ -269,5 +269,11 @@ const (
 	KeptByDefault = 20 // they are kept until an admin sets a retention
 )
 
+// The changes of command set 20 to tokens.
+const (
+	RestoredRevocations = 20 // a restore revokes the tokens that the backup lists as revoked
+	SenderKeys          = 20 // a node that needs no token takes the owner of idempotency keys from a valid one
+)
+
 // Of returns the command set that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -2617,6 +2617,67 @@ func (x *Staged) GetTime() int64 {
 	return 0
 }
 
+// RevokedToken is what a cluster remembers of a token, with the meanings that the fields have in Token.
+type RevokedToken struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	Supplied      bool                   `protobuf:"varint,3,opt,name=supplied,proto3" json:"supplied,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokedToken) Reset() {
+	*x = RevokedToken{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokedToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokedToken) ProtoMessage() {}
+
+func (x *RevokedToken) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokedToken.ProtoReflect.Descriptor instead.
+func (*RevokedToken) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *RevokedToken) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RevokedToken) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *RevokedToken) GetSupplied() bool {
+	if x != nil {
+		return x.Supplied
+	}
+	return false
+}
+
 // BackupHeader is the start of a backup file. It can be read without reading the rows.
 type BackupHeader struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -2641,14 +2702,16 @@ type BackupHeader struct {
 	IndexUrlsFrom string      `protobuf:"bytes,12,opt,name=index_urls_from,json=indexUrlsFrom,proto3" json:"index_urls_from,omitempty"`
 	Recoveries    []*Recovery `protobuf:"bytes,13,rep,name=recoveries,proto3" json:"recoveries,omitempty"`
 	// Ids of barred nodes, see Node. A cluster that restores the backup and does not know them bars them too.
-	Barred        []string `protobuf:"bytes,14,rep,name=barred,proto3" json:"barred,omitempty"`
+	Barred []string `protobuf:"bytes,14,rep,name=barred,proto3" json:"barred,omitempty"`
+	// Those that the cluster remembers, the oldest of each kind first. A restore revokes them too.
+	RevokedTokens []*RevokedToken `protobuf:"bytes,156,rep,name=revoked_tokens,json=revokedTokens,proto3" json:"revoked_tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[22]
+	mi := &file_fsm_pb_rows_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2723,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[22]
+	mi := &file_fsm_pb_rows_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2736,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -2784,6 +2847,13 @@ func (x *BackupHeader) GetRecoveries() []*Recovery {
 func (x *BackupHeader) GetBarred() []string {
 	if x != nil {
 		return x.Barred
+	}
+	return nil
+}
+
+func (x *BackupHeader) GetRevokedTokens() []*RevokedToken {
+	if x != nil {
+		return x.RevokedTokens
 	}
 	return nil
 }
@@ -3056,7 +3126,11 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x06Staged\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x14\n" +
 	"\x05parts\x18\x02 \x01(\x04R\x05parts\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x03R\x04time\"\x89\x04\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\"N\n" +
+	"\fRevokedToken\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1a\n" +
+	"\bsupplied\x18\x03 \x01(\bR\bsupplied\"\xcb\x04\n" +
 	"\fBackupHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
@@ -3078,7 +3152,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"recoveries\x18\r \x03(\v2\x14.kgs.fsm.v1.RecoveryR\n" +
 	"recoveries\x12\x16\n" +
-	"\x06barred\x18\x0e \x03(\tR\x06barred*:\n" +
+	"\x06barred\x18\x0e \x03(\tR\x06barred\x12@\n" +
+	"\x0erevoked_tokens\x18\x9c\x01 \x03(\v2\x18.kgs.fsm.v1.RevokedTokenR\rrevokedTokens*:\n" +
 	"\aPurpose\x12\t\n" +
 	"\x05LEASE\x10\x00\x12\t\n" +
 	"\x05ALIAS\x10\x01\x12\v\n" +
@@ -3106,7 +3181,7 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
@@ -3133,10 +3208,11 @@ var file_fsm_pb_rows_proto_goTypes = []any{
 	(*Answer)(nil),            // 22: kgs.fsm.v1.Answer
 	(*IdempotencyRecord)(nil), // 23: kgs.fsm.v1.IdempotencyRecord
 	(*Staged)(nil),            // 24: kgs.fsm.v1.Staged
-	(*BackupHeader)(nil),      // 25: kgs.fsm.v1.BackupHeader
-	nil,                       // 26: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 27: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 28: kgs.fsm.v1.Visits.SystemsEntry
+	(*RevokedToken)(nil),      // 25: kgs.fsm.v1.RevokedToken
+	(*BackupHeader)(nil),      // 26: kgs.fsm.v1.BackupHeader
+	nil,                       // 27: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 28: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 29: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	2,  // 0: kgs.fsm.v1.Keyspace.seal:type_name -> kgs.fsm.v1.Keyspace.Seal
@@ -3145,20 +3221,21 @@ var file_fsm_pb_rows_proto_depIdxs = []int32{
 	6,  // 3: kgs.fsm.v1.Tally.samples:type_name -> kgs.fsm.v1.Sample
 	0,  // 4: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
 	10, // 5: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
-	26, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	27, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	28, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	27, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	28, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	29, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
 	1,  // 9: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
 	18, // 10: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
 	19, // 11: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
 	22, // 12: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
 	3,  // 13: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
 	18, // 14: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
-	15, // [15:15] is the sub-list for method output_type
-	15, // [15:15] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	25, // 15: kgs.fsm.v1.BackupHeader.revoked_tokens:type_name -> kgs.fsm.v1.RevokedToken
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_rows_proto_init() }
@@ -3174,7 +3251,7 @@ func file_fsm_pb_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -288,6 +288,7 @@ func (p *restorePlan) apply() {
 	m.restoreCodes(b, p.adopts, p.ahead)
 	m.Domains = m.mergeDomains(b)
 	p.applyHeader()
+	m.restoreRevoked(b.header.RevokedTokens)
 
 	m.dropUndone(b, p.adopts, p.ahead)
 	p.noteLosses()

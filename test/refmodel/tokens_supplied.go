@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -28,6 +29,39 @@ func (m *Model) rememberToken(id string, expired bool) {
 	kind := endedKind{expired, t.Supplied}
 	all := append(m.endedTokens[kind], endedToken{id, string(t.Hash)})
 	m.endedTokens[kind] = all[max(0, len(all)-maxEndedTokens):]
+}
+
+// restoreRevoked deletes the tokens that a backup lists as revoked, and remembers the newest that fit.
+func (m *Model) restoreRevoked(listed []*pb.RevokedToken) {
+	if !m.since(20) {
+		return
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(m.Tokens)) {
+		if slices.ContainsFunc(listed, func(t *pb.RevokedToken) bool { return bytes.Equal(t.Hash, m.Tokens[id].Hash) }) {
+			m.rememberToken(id, false)
+			delete(m.Tokens, id)
+		}
+	}
+
+	known := map[string]bool{}
+	for _, t := range slices.Concat(m.endedTokens[endedKind{}], m.endedTokens[endedKind{supplied: true}]) {
+		known[t.hash] = true
+	}
+
+	added := map[endedKind][]endedToken{} // newest first
+	for _, t := range slices.Backward(listed) {
+		kind := endedKind{supplied: t.Supplied}
+		if !known[string(t.Hash)] && len(m.endedTokens[kind])+len(added[kind]) < maxEndedTokens {
+			known[string(t.Hash)] = true
+			added[kind] = append(added[kind], endedToken{t.Id, string(t.Hash)})
+		}
+	}
+
+	for kind, tokens := range added {
+		slices.Reverse(tokens)
+		m.endedTokens[kind] = slices.Concat(m.endedTokens[kind], tokens)
+	}
 }
 
 // supplyKnown returns nil if no token has, or has had, the id or the secret.

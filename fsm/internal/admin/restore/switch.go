@@ -70,6 +70,11 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 // Pending reports whether the current entry restores a backup. Then Switch must end it.
 func (r *Restorer) Pending() bool { return r.pending != nil }
 
+// RevokedTokens returns the tokens that the backup lists as revoked. It needs Pending.
+func (r *Restorer) RevokedTokens() []*pb.RevokedToken {
+	return r.pending.plan.backup.Header.RevokedTokens
+}
+
 // Switch ends the entry, commits the batch, and puts the restored state in the place of the
 // current one. It waits for disk space, because a log entry cannot be rejected.
 func (r *Restorer) Switch() error {

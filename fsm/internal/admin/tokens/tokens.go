@@ -43,8 +43,10 @@ type Table struct {
 	tx         *txn.Txn
 	needDomain func(name string) *pb.Result
 	rows       map[string]*pb.Token // by id; rows are replaced, not modified, because readers share them
+	peak       int                  // the most entries that the map rows has had
 	sessions   int                  // how many of the rows are sessions
-	swept      int64                // the current entry has deleted the tokens that had expired at this time
+	ended      endedFilter
+	swept      int64 // the current entry has deleted the tokens that had expired at this time
 	published  atomic.Pointer[Set]
 }
 
@@ -56,9 +58,13 @@ func New(tx *txn.Txn, needDomain func(name string) *pb.Result) *Table {
 // StartEntry must be called before the commands of each entry.
 func (t *Table) StartEntry() { t.swept = 0 }
 
-// Load reads the table.
+// Load reads the tables.
 func (t *Table) Load(db *store.DB) error {
-	t.rows, t.sessions = map[string]*pb.Token{}, 0
+	if err := t.loadEnded(db); err != nil {
+		return err
+	}
+
+	t.rows, t.peak, t.sessions = map[string]*pb.Token{}, 0, 0
 	return schema.ScanRows(db, store.Tokens, func(id []byte, row *pb.Token) error {
 		t.rows[string(id)] = row
 		if isSession(row) {
@@ -180,8 +186,14 @@ func (t *Table) delete(id string, why ending) {
 		t.sessions--
 	}
 	t.tx.Batch.Delete(store.Tokens, []byte(id))
+	t.peak = max(t.peak, len(t.rows))
 	delete(t.rows, id)
 	t.tx.Unpublished = true
+
+	// A map never shrinks, and each search or copy of it costs as much as at its peak.
+	if len(t.rows) < t.peak/2 {
+		t.rows, t.peak = maps.Collect(maps.All(t.rows)), 0
+	}
 }
 
 // Revoke deletes a token, unless it is the last valid admin token.

@@ -144,6 +144,9 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	done, err := s.Restore(ctx, sent, size, floors.Others, opts...)
 	shown.bar.Clear()
 	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown) && shown.last.ID != "" && client.HasCode(err, client.CodeUnauthorized):
+		return fmt.Errorf("%w; a restore revokes the tokens that were revoked before its backup: if you have no other admin token, "+
+			"get one with 'kgs token recover --data-dir DIR'; then 'kgs snapshot status %s --wait' shows the outcome", err, shown.last.ID)
 	case errors.Is(err, client.ErrOutcomeUnknown) && shown.last.ID != "" && !shown.last.Ended():
 		return fmt.Errorf("%w; 'kgs snapshot status %s --wait' shows the outcome", err, shown.last.ID)
 	case err != nil:
