@@ -164,7 +164,7 @@ func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
 		return r, err
 	}
 
-	r.Owner = access.Bearer(c).Owner
+	r.Owner = access.KeyOwner(c, r.IdempotencyKey)
 	for _, floor := range c.QueryParams()["floor"] {
 		if floor == "" {
 			continue

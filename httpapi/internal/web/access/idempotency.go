@@ -23,18 +23,20 @@ func Idempotency(c echo.Context, body []byte) (*pb.IdempotencyKey, error) {
 	if key == "" || err != nil {
 		return nil, err
 	}
-	if limit := Bearer(c).Keyspace; limit != "" { // the body need not name it, and the owner may have other tokens
+
+	bearer := bearerOfKey(c, key)
+	if limit := bearer.Keyspace; limit != "" { // the body need not name it, and the owner may have other tokens
 		body = append([]byte(limit+"\x01"), body...)
 	}
-	return &pb.IdempotencyKey{Key: ownedKey(Bearer(c).Owner, key), Fingerprint: Fingerprint(r, WithDomain(c, body))}, nil
+	return &pb.IdempotencyKey{Key: ownedKey(bearer.Owner, key), Fingerprint: Fingerprint(r, WithDomain(c, body))}, nil
 }
 
 // LineIdempotency is idempotency for one line of a batch. It returns nil if key is empty.
-func LineIdempotency(r *http.Request, owner, key string, line []byte) *pb.IdempotencyKey {
+func LineIdempotency(c echo.Context, key string, line []byte) *pb.IdempotencyKey {
 	if key == "" {
 		return nil
 	}
-	return &pb.IdempotencyKey{Key: ownedKey(owner, key), Fingerprint: Fingerprint(r, line)}
+	return &pb.IdempotencyKey{Key: ownedKey(KeyOwner(c, key), key), Fingerprint: Fingerprint(c.Request(), line)}
 }
 
 // IsRepeat reports whether the node has an answer under the idempotency key. Checks that depend
