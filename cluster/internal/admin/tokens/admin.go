@@ -46,10 +46,14 @@ import (
 // The operator withdraws a request by removing its file, and then looks for admin.token.new. The
 // node writes that file first, and looks for the request before it proposes the token. So if the
 // operator finds neither that file nor a new admin.token, the request creates no token.
+//
+// If the cluster has no room for the token, the node writes that to admin.token.refusal, where the
+// operator sees it.
 const (
 	adminTokenFile   = "admin.token"
 	pendingTokenFile = adminTokenFile + ".new"
 	tokenRequestFile = adminTokenFile + ".request"
+	tokenRefusalFile = adminTokenFile + ".refusal"
 	adminTokenName   = "first admin"
 	adminTokenTick   = 250 * time.Millisecond
 )
@@ -207,7 +211,9 @@ func (a Admin) createRequested(ctx context.Context, text string) error {
 		id = parsed
 	}
 	if !a.Dir.Machine.HasToken(id, a.Now().UnixMilli()) { // the error omits the content, which may be a secret
-		return fmt.Errorf("the cluster has %d tokens: write one that may be revoked, or its id, into %s", fsm.MaxTokens, path)
+		refusal := fmt.Errorf("the cluster has %d tokens, which is the limit: write one that may be revoked, or its id, into %s; "+
+			"the node then revokes it, and stores a new admin token in %s", fsm.MaxTokens, path, a.Dir.Path(adminTokenFile))
+		return errors.Join(refusal, os.WriteFile(a.path(tokenRefusalFile), []byte(refusal.Error()+"\n"), 0o600))
 	}
 
 	revoked, err := a.Writes.WriteOne(ctx, revoke(id))
@@ -223,7 +229,7 @@ func (a Admin) createRequested(ctx context.Context, text string) error {
 func (a Admin) show(pending, text string) error {
 	id, _, _ := fsm.ParseToken(text)
 	// Remove the request first. If it survived a crash, the node would create a second token.
-	if err := removeToken(a.path(tokenRequestFile)); err != nil {
+	if err := errors.Join(removeToken(a.path(tokenRequestFile)), removeToken(a.path(tokenRefusalFile))); err != nil {
 		return err
 	}
 

@@ -220,6 +220,14 @@ func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
 		if _, err := g.log.SubmitOwn(t.Context(), commands[0], commands[1:]...); err != nil {
 			t.Fatal(err)
 		}
+
+		// An empty request is refused.
+		check.NoError(t, os.WriteFile(g.path(tokenRequestFile), nil, 0o600))
+		check.AwaitTrue(t, "the node names the limit", func() bool {
+			refusal, _ := os.ReadFile(g.path(tokenRefusalFile))
+			return strings.Contains(string(refusal), "10000 tokens")
+		})
+
 		id, _, _ := fsm.ParseToken(texts[1])
 		for i, content := range []string{texts[0], id} {
 			if err := os.WriteFile(g.path(tokenRequestFile), []byte(content+"\n"), 0o600); err != nil {
@@ -228,6 +236,9 @@ func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
 			g.wantRole(g.next(), pb.Role_ADMIN)
 			g.wantRole(texts[i], pb.Role_NO_ROLE)
 		}
+
+		_, err := os.Stat(g.path(tokenRefusalFile))
+		check.ErrorIs(t, err, os.ErrNotExist)
 	})
 }
 

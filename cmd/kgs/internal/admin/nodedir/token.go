@@ -1,6 +1,7 @@
 package nodedir
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ const (
 	tokenRequestFile = AdminTokenFile + ".request"
 	// pendingTokenFile exists from before the node proposes a token until it knows the outcome.
 	pendingTokenFile = AdminTokenFile + ".new"
+	// tokenRefusalFile has one line, which says why the cluster has refused the token.
+	tokenRefusalFile = AdminTokenFile + ".refusal"
 	tokenPoll        = 100 * time.Millisecond
 )
 
@@ -41,6 +44,10 @@ func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 		return "", fmt.Errorf("no node has used %s: check the path", dataDir)
 	}
 
+	if err := dir.Remove(tokenRefusalFile); err != nil && !errors.Is(err, fs.ErrNotExist) { // of an earlier request
+		return "", err
+	}
+
 	request, err := dir.OpenFile(tokenRequestFile, os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return "", err
@@ -50,6 +57,11 @@ func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 	for {
 		if token, err := readAdminToken(dir); err != nil || token != old {
 			return token, err
+		}
+
+		// Without its line end, the file is not complete yet.
+		if refusal, _ := dir.ReadFile(tokenRefusalFile); bytes.HasSuffix(refusal, []byte("\n")) {
+			return "", errors.Join(errors.New(string(bytes.TrimSpace(refusal))), dir.Remove(tokenRequestFile))
 		}
 
 		select {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -46,4 +47,26 @@ func TestATokenAtTheLastMomentIsReturned(t *testing.T) {
 	token, err := withdrawRequest(dir, "old")
 	check.NoError(t, err)
 	check.Equal(t, token, "new")
+}
+
+func TestARefusedRequestNamesItsCause(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		dir := t.TempDir()
+		write := func(name, text string) { check.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)) }
+		write(identityFile, "")
+		write(tokenRefusalFile, "an earlier cause\n")
+
+		failed := make(chan error)
+		go func() {
+			_, err := RequestAdminToken(t.Context(), dir)
+			failed <- err
+		}()
+		synctest.Wait()
+		write(tokenRefusalFile, "no room\n")
+
+		check.Equal(t, (<-failed).Error(), "no room")
+		_, err := os.Stat(filepath.Join(dir, tokenRequestFile))
+		check.ErrorIs(t, err, fs.ErrNotExist)
+	})
 }
