@@ -61,6 +61,9 @@ token that was revoked or has expired.`,
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Token, error) {
 		if file == "" {
+			if err := cli.KeepOutputPrivate(cmd); err != nil {
+				return client.Token{}, err
+			}
 			return s.CreateToken(ctx, token)
 		}
 
@@ -102,11 +105,17 @@ func newTokenGenerate(f *remote.Flags) *cobra.Command {
 		Use:   "generate",
 		Short: "Print a random token, without a cluster",
 		Long: `Print a random token. It is not valid until you give it to a cluster, with
-'kgs token create --from-file' or 'kgs serve --admin-token-file'.`,
+'kgs token create --from-file' or 'kgs serve --admin-token-file'.
+If the output goes to a file, the file gets mode 600.`,
 		Example: `  kgs token generate >admin.token`,
 		Args:    cli.Args(),
 		// f.Run would fail if KGS_TOKEN_FILE names the file that this command fills.
-		RunE: func(cmd *cobra.Command, _ []string) error { return printToken(f, cmd, fsm.NewToken()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := cli.KeepOutputPrivate(cmd); err != nil {
+				return err
+			}
+			return printToken(f, cmd, fsm.NewToken())
+		},
 	}
 }
 
@@ -139,6 +148,9 @@ token in DIR/admin.token. Earlier tokens stay valid.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dataDir == "" {
 				return cli.UsageError(cmd, "set the node's data directory with --data-dir")
+			}
+			if err := cli.KeepOutputPrivate(cmd); err != nil {
+				return err
 			}
 
 			ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)

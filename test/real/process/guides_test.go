@@ -107,7 +107,8 @@ scp() {
 // machines stands in for three public machines. The internet is a load balancer on loopback.
 const machines = remoteShell + `
 mkdir root@machine{1,2,3}
-echo '{trusted}' >trusted.pem
+trusted=$PWD/trusted.pem
+echo '{trusted}' >$trusted
 
 pick() { shift "${1#n}"; echo "$1"; } # the argument that belongs to node n1, n2 or n3
 
@@ -120,7 +121,7 @@ systemctl() {
 
 # On a busy machine, a node can get the certificate later than the others, and the CA's validation can time out.
 curl() {
-	until command curl --noproxy '*' --cacert trusted.pem --connect-to ::{balancer} "$@"; do
+	until command curl --noproxy '*' --cacert $trusted --connect-to ::{balancer} "$@"; do
 		if kgs domains list --json | grep '"cause"'; then kgs domains retry default || true; fi
 		sleep 0.5
 	done
@@ -138,7 +139,7 @@ func TestGuideShortener(t *testing.T) {
 	}
 	guide{
 		page:   "docs/guides/shortener.md",
-		leaves: []string{"tls", "trusted.pem", "root@machine1", "root@machine2", "root@machine3"},
+		leaves: []string{"trusted.pem", "root@machine1", "root@machine2", "root@machine3"},
 		prelude: strings.NewReplacer(
 			"{trusted}", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Intermediate.Raw})),
 			"{ca}", flag("--acme-directory")+flag("--acme-ca"),

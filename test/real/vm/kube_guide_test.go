@@ -14,6 +14,7 @@ const kubeGuide = "docs/guides/kubernetes.md"
 
 // The sections of the guide, and how many blocks of commands TestKube runs in each.
 var testedBlocks = map[string]int{
+	"Choose a folder":     1,
 	"Install":             1,
 	"Prepare your shell":  1,
 	"Initialize":          1,

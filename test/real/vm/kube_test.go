@@ -125,6 +125,7 @@ func (k *kube) install() {
 	k.admin("kubectl version; helm version --short")
 	k.admin(slowRemoval)
 	k.setClock()
+	k.follow("Choose a folder", 1) // each block has a shell of its own, so the next ones still run in k.dir
 	k.follow("Install", 1)
 	k.follow("Prepare your shell", 1)
 	k.admin(patiently(blocksOf(k.t, kubeGuide, "sh")["Initialize"][0]))

@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+
+	"github.com/spf13/cobra"
+)
+
+// KeepOutputPrivate is for a command that prints a secret. If stdout is a file, it gives the file mode 600,
+// because the shell creates files that all users can read. Call it before the secret exists.
+func KeepOutputPrivate(cmd *cobra.Command) error {
+	file, ok := cmd.OutOrStdout().(*os.File)
+	if !ok || runtime.GOOS == "windows" { // there, a file inherits the rights of its folder
+		return nil
+	}
+
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o077 == 0 {
+		return nil
+	}
+
+	// Only its owner can change the mode of a file. That user may have shared it with a group on purpose.
+	if err := file.Chmod(0o600); err != nil && info.Mode().Perm()&0o004 != 0 {
+		return Local(fmt.Errorf("all users could read the secret: %w; write it to a file of your own, or to a pipe", err))
+	}
+	return nil
+}
