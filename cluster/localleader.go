@@ -17,7 +17,10 @@ import (
 type localLeader struct{ *Node }
 
 // TakeKeys takes keys from the buffer, and waits if it has too few.
-func (l localLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
+func (l localLeader) TakeKeys(ctx context.Context, space string, count int, token string) ([]keybuf.Grant, error) {
+	if err := l.leaderWrites.CheckTokens(token); err != nil {
+		return nil, err
+	}
 	return l.issuer.Take(ctx, space, count)
 }
 

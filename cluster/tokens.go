@@ -30,10 +30,10 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 	return n.tokens.AuthenticateChange(ctx, token)
 }
 
-// WithToken returns a context whose changes are refused if the token is no longer valid. The
-// leader makes this check, because it knows every acknowledged revocation. WithToken does not
-// authenticate: the caller must do that first. For a malformed token it returns ctx, and the
-// leader checks nothing.
+// WithToken returns a context whose requests fail with ErrRevoked if the token is no longer valid.
+// For changes and keys, the leader makes this check, because it knows every acknowledged revocation.
+// For a read, this node makes it after it has caught up. WithToken does not authenticate: the caller
+// must do that first. For a malformed token it returns ctx, and nothing is checked.
 func WithToken(ctx context.Context, token string) context.Context {
 	id, _, ok := fsm.ParseToken(token)
 	if !ok {

@@ -92,6 +92,7 @@ func (s *Server) routes() []router.Route {
 		lists       = s.gate.Read(s.capacity.lists)
 		catalogs    = s.gate.Read(s.capacity.catalogs)
 		shlinkLists = s.gate.Read(s.capacity.shlinkLists)
+		secrets     = s.gate.ReadSecrets(s.capacity.catalogs)
 		reports     = s.gate.Read(s.capacity.reports)
 		rankings    = s.gate.Read(s.capacity.rankings)
 
@@ -203,8 +204,8 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/keyspaces/:name/labels", read, closed, catalogs, s.codes.Labels, "limit", "cursor"),
 		// These lists reveal voucher codes, which are secrets. Only admins see the unused ones, which they can
 		// also get from a backup.
-		route("GET /v1/keyspaces/:name/codes", admin, closed, catalogs, s.codes.List, "limit", "cursor", "take", "label", "state"),
-		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, catalogs, s.codes.Redemptions, "limit", "cursor", "label", "format"),
+		route("GET /v1/keyspaces/:name/codes", admin, closed, secrets, s.codes.List, "limit", "cursor", "take", "label", "state"),
+		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, secrets, s.codes.Redemptions, "limit", "cursor", "label", "format"),
 
 		route("GET /v1/cluster", read, neutral, statuses, s.members.Status),
 		route("GET /v1/cluster/watch", read, neutral, cheap, s.members.Watch),

@@ -319,9 +319,11 @@ func (x *TakeRequest) GetAtOnce() bool {
 }
 
 type TakeOne struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Count         uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Count    uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// Ids of the callers' tokens. The leader refuses the request unless all are valid.
+	Tokens        []string `protobuf:"bytes,3,rep,name=tokens,proto3" json:"tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -368,6 +370,13 @@ func (x *TakeOne) GetCount() uint64 {
 		return x.Count
 	}
 	return 0
+}
+
+func (x *TakeOne) GetTokens() []string {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
 }
 
 type TakeResponse struct {
@@ -2105,10 +2114,11 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\vTakeRequest\x12-\n" +
 	"\x05takes\x18\x01 \x03(\v2\x17.kgs.cluster.v1.TakeOneR\x05takes\x120\n" +
 	"\aorigins\x18\x02 \x03(\v2\x16.kgs.cluster.v1.OriginR\aorigins\x12\x17\n" +
-	"\aat_once\x18\x03 \x01(\bR\x06atOnce\";\n" +
+	"\aat_once\x18\x03 \x01(\bR\x06atOnce\"S\n" +
 	"\aTakeOne\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"D\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x16\n" +
+	"\x06tokens\x18\x03 \x03(\tR\x06tokens\"D\n" +
 	"\fTakeResponse\x124\n" +
 	"\aanswers\x18\x01 \x03(\v2\x1a.kgs.cluster.v1.TakeAnswerR\aanswers\"\x8f\x01\n" +
 	"\n" +

@@ -86,7 +86,7 @@ var assorted = []bug{
 	{
 		name:  "follower-reads-alone",
 		words: "a follower answers linearizable reads from its own state",
-		edits: []edit{{"cluster/reads.go", "	if level == Local {\n		return n.awaitLocal", "	if level == Local || !n.leadership.Serves() {\n		return n.awaitLocal"}},
+		edits: []edit{{"cluster/reads.go", "	case level == Local:\n", "	case level == Local || !n.leadership.Serves():\n"}},
 	},
 	{
 		name:  "local-miss-is-final",

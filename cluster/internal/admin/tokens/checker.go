@@ -93,14 +93,19 @@ func (c *Checker) awaitRecent(ctx context.Context) error {
 // Recheck returns ErrRevoked if the context's token is no longer valid. Changes of membership need
 // it, because they carry no token to the leader.
 func (c *Checker) Recheck(ctx context.Context) error {
-	id := writes.Token(ctx)
-	if id == "" {
+	if writes.Token(ctx) == "" {
 		return nil
 	}
 	if err := c.Reads.CatchUp(ctx); err != nil {
 		return err
 	}
-	if !c.Machine.HasToken(id, c.Now().UnixMilli()) {
+	return c.RecheckLocally(ctx)
+}
+
+// RecheckLocally is Recheck without catching up. The state may have advanced since the token was
+// authenticated, and a read must not show its caller anything from after the token's revocation.
+func (c *Checker) RecheckLocally(ctx context.Context) error {
+	if id := writes.Token(ctx); id != "" && !c.Machine.HasToken(id, c.Now().UnixMilli()) {
 		return failure.ErrRevoked
 	}
 	return nil

@@ -19,8 +19,9 @@ import (
 type Leader interface {
 	// Propose commits the commands, and returns an answer for each.
 	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer
-	// TakeKeys issues keys from the buffer of a key space.
-	TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error)
+	// TakeKeys issues keys from the buffer of a key space, unless the token with this id is no longer
+	// valid. The id is "" if the caller needs no token.
+	TakeKeys(ctx context.Context, space string, count int, token string) ([]keybuf.Grant, error)
 	// ReadIndex returns the log index that a linearizable read must see.
 	ReadIndex(ctx context.Context) (uint64, error)
 	// Change adds or removes a member, or transfers leadership.

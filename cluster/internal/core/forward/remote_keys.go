@@ -22,6 +22,7 @@ import (
 type keyCall struct {
 	space    string
 	count    int
+	token    string            // its id; may be ""
 	origin   *clusterpb.Origin // may be nil
 	deadline time.Time
 	claim    await.Claim // goes to the sender, or to the caller if it gives up first
@@ -42,6 +43,7 @@ func (c *keyCall) retry() *keyCall {
 	return &keyCall{
 		space:    c.space,
 		count:    c.count,
+		token:    c.token,
 		origin:   c.origin,
 		deadline: c.deadline,
 		done:     make(chan struct{}),
@@ -51,7 +53,7 @@ func (c *keyCall) retry() *keyCall {
 // TakeKeys asks the leader for keys, in an RPC that is shared with other callers. If the leader's buffer has
 // too few keys, TakeKeys asks again in an RPC for this key space alone, in which the leader may wait for a
 // refill. If the leader's response is lost, the keys in the response are wasted: nobody else gets them.
-func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
+func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int, token string) ([]keybuf.Grant, error) {
 	ctx, endSpan := r.router.traceForward(ctx, r.id)
 	defer endSpan()
 
@@ -63,6 +65,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 	call := &keyCall{
 		space:    space,
 		count:    count,
+		token:    token,
 		origin:   r.router.origin(ctx),
 		deadline: await.Deadline(ctx),
 		done:     make(chan struct{}),
@@ -110,8 +113,8 @@ func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 
 // sendKeyCalls sends the calls to the leader in one RPC, and answers each call. It merges consecutive calls
 // for the same key space into one request, which the leader grants in full or not at all. A merged request
-// can fail although some of its calls would succeed, for example if the key space has few keys left. So after
-// a permanent refusal, a second RPC sends those calls unmerged.
+// can fail although some of its calls would succeed, for example if the key space has few keys left, or one
+// caller's token was revoked. So after a permanent refusal, a second RPC sends those calls unmerged.
 func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
 	// so the other callers can no longer withdraw their calls.
@@ -176,7 +179,19 @@ func mergeFirstCalls(calls []*keyCall, maxKeys int) (one *clusterpb.TakeOne, mer
 		}
 		keys += next.count
 	}
-	return &clusterpb.TakeOne{Keyspace: space, Count: uint64(keys)}, merged
+	return &clusterpb.TakeOne{Keyspace: space, Count: uint64(keys), Tokens: tokensOf(calls[:merged])}, merged
+}
+
+// tokensOf returns the ids of the calls' tokens. Consecutive calls usually have the same one, which it lists once.
+func tokensOf(calls []*keyCall) (ids []string) {
+	last := ""
+	for _, call := range calls {
+		if call.token != "" && call.token != last {
+			ids = append(ids, call.token)
+			last = call.token
+		}
+	}
+	return ids
 }
 
 // callTake makes the Take RPC, and returns one answer for each key request in it.

@@ -77,7 +77,7 @@ func TestAKeyRequestThatIsHeldBackIsNotSentToADeposedLeader(t *testing.T) {
 		take := func() <-chan error {
 			result := make(chan error, 1)
 			go func() {
-				_, err := leader.TakeKeys(t.Context(), "", 1)
+				_, err := leader.TakeKeys(t.Context(), "", 1, "")
 				result <- err
 			}()
 			synctest.Wait()
@@ -107,7 +107,7 @@ func TestNoKeyRequestWaitsBehindALargeOne(t *testing.T) {
 		router.cfg.RoundTrips.Observe("n1", nearRoundTrip)
 
 		for _, count := range []int{maxMergedKeys + 1, 1} {
-			go router.Current().TakeKeys(t.Context(), "", count)
+			go router.Current().TakeKeys(t.Context(), "", count, "")
 			synctest.Wait()
 		}
 		check.Equal(t, rpcs.Load(), 2)
@@ -125,7 +125,7 @@ func TestAnsweredKeyRequestsHoldUpNoOthers(t *testing.T) {
 		defer cancel()
 		for range maxRPCsInFlight {
 			for _, count := range []int{1, maxMergedKeys + 1} {
-				_, err := router.Current().TakeKeys(ctx, "", count)
+				_, err := router.Current().TakeKeys(ctx, "", count, "")
 				check.ErrorIs(t, err, failure.ErrRefused)
 			}
 		}

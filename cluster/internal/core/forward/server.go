@@ -25,6 +25,8 @@ type Proposer interface {
 	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer
 	// ProposeNoWait answers failure.ErrWouldWait where Propose would wait for keys.
 	ProposeNoWait(ctx context.Context, commands []*pb.Command) []propose.Answer
+	// CheckTokens returns an error unless the tokens with these ids are valid.
+	CheckTokens(ids ...string) error
 }
 
 // Server answers the requests that the routers of other nodes send to this one.
@@ -94,6 +96,11 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb
 	for i, one := range request.Takes {
 		if one.Count < 1 || one.Count > MaxTakenKeys {
 			err := fmt.Errorf("%w: %d keys at once", failure.ErrRefused, one.Count)
+			response.Answers[i] = encodeTakeAnswer(nil, err)
+			continue
+		}
+
+		if err := s.Leader.CheckTokens(one.Tokens...); err != nil {
 			response.Answers[i] = encodeTakeAnswer(nil, err)
 			continue
 		}

@@ -2,6 +2,7 @@ package writes
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
@@ -50,5 +51,29 @@ func (l *Leader) admit(cmd *pb.Command, size int) error {
 
 // hasInvalidToken reports whether the command names a token that was revoked or has expired.
 func (l *Leader) hasInvalidToken(cmd *pb.Command) bool {
-	return cmd.Token != "" && !l.Machine.HasToken(cmd.Token, l.Now().UnixMilli())
+	return isInvalid(cmd.Token, l.Machine, l.Now)
+}
+
+// CheckTokens is the check of admit for keys from the buffer, which need no command. It returns
+// failure.ErrRevoked unless the tokens with these ids are valid. An id of "" stands for no token.
+//
+// A leader has applied every revocation that it or an earlier leader has acknowledged, so the check needs no
+// round trip. Only a leader that has not yet noticed its successor can miss a revocation.
+func (l *Leader) CheckTokens(ids ...string) error {
+	// Another node may not know a new token yet, and must not call it revoked.
+	if _, err := l.Leadership.Leading(); err != nil {
+		return err
+	}
+
+	for _, id := range ids {
+		if isInvalid(id, l.Machine, l.Now) {
+			return failure.ErrRevoked
+		}
+	}
+	return nil
+}
+
+// isInvalid reports whether id is set, and names no token that is valid in this state.
+func isInvalid(id string, machine *fsm.Machine, now func() time.Time) bool {
+	return id != "" && !machine.HasToken(id, now().UnixMilli())
 }

@@ -49,8 +49,10 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 		return
 	}
 
+	// The leader may not have seen this attempt, and so may not have checked its token.
+	mayGetKeys := !isInvalid(Token(ctx), w.cfg.Machine, w.cfg.Now)
 	for i, index := range indexes {
-		if stored[i] != nil {
+		if stored[i] != nil && (mayGetKeys || len(stored[i].Grants) == 0) {
 			answers[index] = checkedAnswer(w.cfg.Machine, candidates[i], stored[i])
 		}
 	}

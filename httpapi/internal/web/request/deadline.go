@@ -64,12 +64,6 @@ func BodyRead(c echo.Context, began time.Time) {
 	}
 }
 
-// BodyWasLate reports whether BodyRead restarted the timeout.
-func BodyWasLate(c echo.Context) bool {
-	d, ok := c.Get(deadlineKey).(*Context)
-	return ok && d.restarted
-}
-
 // Queue calls wait, which waits for a slot, and makes sure that the request keeps enough time for
 // its work. Otherwise each request in a long queue would start just before its deadline, and fail.
 //
@@ -112,7 +106,6 @@ type selfKey struct{}
 type Context struct {
 	context.Context // the request's
 	timeout         time.Duration
-	restarted       bool
 
 	mu       sync.Mutex
 	deadline time.Time
@@ -134,10 +127,7 @@ func atMost(parent context.Context, deadline time.Time) time.Time {
 }
 
 // restart moves the deadline to the full timeout from now.
-func (d *Context) restart() {
-	d.moveTo(time.Now().Add(d.timeout))
-	d.restarted = true
-}
+func (d *Context) restart() { d.moveTo(time.Now().Add(d.timeout)) }
 
 // moveTo changes the deadline. No one may be waiting yet: Done returns a new channel afterwards.
 func (d *Context) moveTo(deadline time.Time) {
