@@ -96,9 +96,11 @@ func TestImportAdvisesAScheme(t *testing.T) {
 
 	p.preview("url,title\nexample.com/page,A\n")
 	p.shows(".rejected", "must begin with https://")
+	p.click("dialog [value=cancel]")
 
 	p.preview("https://go.dev/,start\n")
 	p.shows("dialog .fault", "if each line is one URL, choose the format “One URL per line”")
+	p.quiet("status of 400")
 }
 
 // A sheet whose codes kgs does not find gets new keys only after the page has said so.
@@ -181,7 +183,7 @@ func importInBatches(p *page) {
 		if (lines.length > 400) return new Response("<html>", { status: 413 });
 		return new Response(lines.map(answer).map((line) => JSON.stringify(line)).join("\n"))`)
 	file := "url,password\n" + strings.Repeat("https://go.dev/,sesame\n", 17) + strings.Repeat("https://go.dev/,\n", 500)
-	p.importFile(file, "not this one")
+	p.importFile(file, "Not this one")
 	if sizes := fmt.Sprint(evaluate[[]int](p, "sizes")); sizes != "[16 500 250 250 2]" {
 		p.t.Errorf("the batches have %s lines", sizes)
 	}

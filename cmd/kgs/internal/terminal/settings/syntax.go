@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,19 +16,22 @@ const maxDiagnosed = 1000
 // syntaxError returns the line, the cause and the cure for a common mistake in a file that is not YAML. The
 // parser names its own state instead, and often the line before. No message has a value, which may be a secret.
 func syntaxError(text string, parserErr error) error {
+	cause := strings.TrimPrefix(parserErr.Error(), "yaml: ")
 	lines := slices.Collect(strings.Lines(text))
-	if len(lines) <= maxDiagnosed {
-		valid := len(lines) - 1
-		for valid > 0 && !areSettings(strings.Join(lines[:valid], "")) {
-			valid--
-		}
-
-		if mistake := mistakeIn(strings.Join(lines[:valid], ""), lines[valid]); mistake != "" {
-			return fmt.Errorf("line %d: %s", valid+1, mistake)
-		}
+	if len(lines) == 0 || len(lines) > maxDiagnosed {
+		return errors.New(cause)
 	}
 
-	return errors.New(strings.TrimPrefix(parserErr.Error(), "yaml: "))
+	valid := len(lines) - 1
+	for valid > 0 && !areSettings(strings.Join(lines[:valid], "")) {
+		valid--
+	}
+
+	mistake := mistakeIn(strings.Join(lines[:valid], ""), lines[valid])
+	if mistake == "" && strings.HasPrefix(cause, "line ") {
+		return errors.New(cause)
+	}
+	return fmt.Errorf("line %d: %s", valid+1, cmp.Or(mistake, "this is no setting such as node-id: n1 ("+cause+")"))
 }
 
 // mistakeIn describes what is wrong with a line, or returns "". It names a cure only if the line is valid with it.

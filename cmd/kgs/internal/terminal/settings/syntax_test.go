@@ -33,4 +33,7 @@ func TestAMistakeInYAMLIsNamed(t *testing.T) {
 			t.Errorf("got %q, want a message without the value", got)
 		}
 	}
+
+	_, err := parseFile([]byte("```yaml\nnode-id: n1\n```\n"))
+	check.Contains(t, fmt.Sprint(err), "line 1: this is no setting")
 }
