@@ -125,12 +125,15 @@ func TestARestoreAfterAMistakenInit(t *testing.T) {
 				}
 
 				// A crash loses the leader's buffer, so the log alone must show whether a key was issued.
-				time.Sleep(time.Minute)
-				c.Kill("n1")
-				n := c.Restart("n1")
-				c.WaitReady(t)
+				// The second crash hits a leader that began its term after the init.
+				for range 2 {
+					time.Sleep(time.Minute)
+					c.Kill("n1")
+					c.Restart("n1")
+					c.WaitReady(t)
+				}
 
-				err := restoreWithFloor(t, n, backup)
+				err := restoreWithFloor(t, c.Node("n1"), backup)
 				if takesKey {
 					check.Error(t, err, "kgs keys exclude")
 				} else {

@@ -255,7 +255,7 @@ func TestChart(t *testing.T) {
 	if _, err := kgs(pods[1], "keys", "take", "--timeout", "5s"); !strings.Contains(fmt.Sprint(err), "not_initialized") {
 		t.Fatalf("a key before the init: got %v, want not_initialized", err)
 	}
-	_, err = kgs(pods[1], "cluster", "init", "--timeout", "1m")
+	_, err = kgs(pods[1], "cluster", "init")
 	must(t, err)
 	if link, err := kgs(pods[1], "links", "create", "https://go.dev/", "--alias", "golang"); !strings.Contains(link, "https://s.example/golang") {
 		t.Fatalf("the link is %q, %v", link, err)

@@ -252,7 +252,11 @@ func (k *kubelet) exec(p *pod, args ...string) (string, error) {
 	for i, arg := range args {
 		args[i] = k.move(p, arg)
 	}
-	cmd := exec.CommandContext(k.t.Context(), proc.Binary(k.t), append(args, "--timeout", patience.String())...)
+	if !slices.Contains(args, "--timeout") {
+		args = append(args, "--timeout", patience.String())
+	}
+
+	cmd := exec.CommandContext(k.t.Context(), proc.Binary(k.t), args...)
 	cmd.Env = append(slices.Clone(p.cmd.Env), "KGS_ADDR="+p.ports["http"])
 	return output(cmd)
 }
