@@ -41,31 +41,11 @@ func ringKey(why ending, supplied bool) []byte {
 // ringEnd returns the first key after the rows of a ring.
 func ringEnd(ring []byte) []byte { return []byte{ring[0], ring[1] + 1} }
 
-// endedFilter counts the ids of the ended tokens, and the first bytes of their hashes. A new token has
-// neither, so supplying it needs no search of the table, during which all writes would wait.
-type endedFilter map[[idLength]byte]int32
-
-// count adds the token in a slot to the filter if delta is 1, and removes it if delta is -1.
-func (f endedFilter) count(value []byte, delta int32) {
-	for _, part := range [][idLength]byte{[idLength]byte(value), [idLength]byte(value[idLength:])} {
-		f[part] += delta
-		if f[part] == 0 {
-			delete(f, part)
-		}
-	}
-}
-
-// mayHave reports false if no ended token has the id or the hash.
-func (f endedFilter) mayHave(id string, hash []byte) bool {
-	return f[[idLength]byte([]byte(id))] > 0 || f[[idLength]byte(hash)] > 0
-}
-
-// loadEnded fills the filter from the table.
+// loadEnded adds the ended tokens to the filter.
 func (t *Table) loadEnded(db *store.DB) error {
-	t.ended = endedFilter{}
 	return db.Scan(store.EndedTokens, nil, nil, func(key, value []byte) bool {
 		if len(key) > ringKeySize {
-			t.ended.count(value, 1)
+			t.known.count(string(value[:idLength]), value[idLength:], 1)
 		}
 		return true
 	})
@@ -85,12 +65,11 @@ func (t *Table) remember(id string, row *pb.Token, why ending) {
 
 	key := binary.BigEndian.AppendUint16(ring, slot)
 	if oldest, ok := t.tx.Batch.Get(store.EndedTokens, key); ok {
-		t.ended.count(oldest, -1)
+		t.known.count(string(oldest[:idLength]), oldest[idLength:], -1)
 	}
 
-	value := append([]byte(id), row.Hash...)
-	t.ended.count(value, 1)
-	t.tx.Batch.Put(store.EndedTokens, key, value)
+	t.known.count(id, row.Hash, 1)
+	t.tx.Batch.Put(store.EndedTokens, key, append([]byte(id), row.Hash...))
 	t.tx.Batch.Put(store.EndedTokens, ring, binary.BigEndian.AppendUint16(nil, (slot+1)%maxEnded))
 }
 
@@ -125,10 +104,6 @@ func (s *endedSearch) visit(key, value []byte) bool {
 
 // refuseEnded refuses a supplied token that has the id or the secret of a remembered one.
 func (t *Table) refuseEnded(op *pb.CreateToken) *pb.Result {
-	if !t.ended.mayHave(op.Id, op.Hash) {
-		return nil
-	}
-
 	search := endedSearch{id: op.Id, hash: op.Hash}
 	t.tx.Batch.Scan(store.EndedTokens, nil, nil, search.visit)
 	return search.refused

@@ -15,6 +15,9 @@ import (
 // answerKnown answers the creation of a supplied token whose id or secret the cluster knows. It
 // returns nil if the token is new.
 func (t *Table) answerKnown(op *pb.CreateToken) *pb.Result {
+	if !t.known.mayHave(op.Id, op.Hash) {
+		return nil
+	}
 	if row := t.rows[op.Id]; row != nil {
 		return t.createAgain(op, row)
 	}

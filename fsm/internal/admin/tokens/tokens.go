@@ -45,7 +45,7 @@ type Table struct {
 	rows       map[string]*pb.Token // by id; rows are replaced, not modified, because readers share them
 	peak       int                  // the most entries that the map rows has had
 	sessions   int                  // how many of the rows are sessions
-	ended      endedFilter
+	known      filter
 	swept      int64 // the current entry has deleted the tokens that had expired at this time
 	published  atomic.Pointer[Set]
 }
@@ -60,6 +60,7 @@ func (t *Table) StartEntry() { t.swept = 0 }
 
 // Load reads the tables.
 func (t *Table) Load(db *store.DB) error {
+	t.known = filter{}
 	if err := t.loadEnded(db); err != nil {
 		return err
 	}
@@ -67,6 +68,7 @@ func (t *Table) Load(db *store.DB) error {
 	t.rows, t.peak, t.sessions = map[string]*pb.Token{}, 0, 0
 	return schema.ScanRows(db, store.Tokens, func(id []byte, row *pb.Token) error {
 		t.rows[string(id)] = row
+		t.known.count(string(id), row.Hash, 1)
 		if isSession(row) {
 			t.sessions++
 		}
@@ -98,6 +100,7 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	if isSession(row) {
 		t.sessions++
 	}
+	t.known.count(op.Id, row.Hash, 1)
 	t.put(op.Id, row)
 	return &pb.Result{Token: withoutHash(row)}
 }
@@ -181,6 +184,7 @@ func isExpired(row *pb.Token, clock int64) bool {
 }
 
 func (t *Table) delete(id string, why ending) {
+	t.known.count(id, t.rows[id].Hash, -1)
 	t.remember(id, t.rows[id], why)
 	if isSession(t.rows[id]) {
 		t.sessions--
