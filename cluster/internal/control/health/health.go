@@ -142,11 +142,12 @@ type Monitor struct {
 	Lifecycle Lifecycle
 	Stopping  func() bool
 
-	waiting  atomic.Pointer[waitingCommit]
-	stranded atomic.Bool  // see watchStart
-	leftOut  int          // for how many seconds; only Run uses it
-	lagged   atomic.Int64 // a time.Duration; see watchLag
-	cutOff   atomic.Int64 // a time.Duration; see watchCalls
+	waiting    atomic.Pointer[waitingCommit]
+	stranded   atomic.Bool   // see watchStart
+	unmigrated time.Duration // for how long the cluster has not migrated; only Run uses it
+	leftOut    int           // for how many seconds; only Run uses it
+	lagged     atomic.Int64  // a time.Duration; see watchLag
+	cutOff     atomic.Int64  // a time.Duration; see watchCalls
 }
 
 // Ready lists what the node needs in order to serve, and what is missing.
@@ -339,7 +340,7 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 		c.OK, c.Detail = false, err.Error()
 	}
 	if c.OK && !m.Progress.CaughtUp() {
-		c.OK, c.Detail = false, "still catching up after its start"
+		c.OK, c.Detail = false, cmp.Or(m.whyUnmigrated(), "still catching up after its start")
 	}
 	if c.OK && age >= patience(m.Heartbeat) {
 		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old, because log entries arrive or are applied late; check its CPU load, network and disk", age.Round(time.Millisecond))

@@ -2,11 +2,13 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 )
 
 // watchInterval is how often Run looks at the node.
@@ -67,6 +69,15 @@ func (m *Monitor) CommitStall() time.Duration {
 // last one that redirects. A node that is only misconfigured must not pass, or a rolling update
 // would go on to the next one.
 func (m *Monitor) watchStart(log hclog.Logger) {
+	// Such a node cannot redirect, with or without a majority.
+	if why := m.whyUnmigrated(); why != "" {
+		m.unmigrated += watchInterval
+		if m.unmigrated == strandedAfter {
+			log.Warn("this node does not serve yet", "reason", why)
+		}
+		return
+	}
+
 	if m.Reachability.LeftOut() {
 		m.leftOut++
 	} else {
@@ -84,6 +95,17 @@ func (m *Monitor) watchStart(log hclog.Logger) {
 	if alone && m.checkJoined().OK && !m.stranded.Swap(true) {
 		log.Warn(strandedRemark)
 	}
+}
+
+// whyUnmigrated explains why a member waits for a supported command set, or returns "". The wait is long
+// without a majority, and under a leader of the previous release, which switches only if all members answer.
+func (m *Monitor) whyUnmigrated() string {
+	set := m.Machine.Version()
+	if set >= cmdset.Oldest || m.Machine.ClusterID() == "" {
+		return ""
+	}
+	return fmt.Sprintf("the cluster still uses command set %d, and switches to %d once a node of this release leads; "+
+		"start a majority of the nodes, and upgrade all that run", set, cmdset.Oldest)
 }
 
 const strandedRemark = "this node has found no majority since its start, and redirects from the state on its disk"
