@@ -3,9 +3,11 @@ package process
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -44,6 +46,7 @@ func makeUpgradeMistakes(t *testing.T, old, lateAdvice string) {
 		t.Helper()
 		check.Greater(t, node.WaitExit(patience), 0)
 		check.Contains(t, node.Output.String(), tooOld, "stop all nodes")
+		check.False(t, strings.Contains(node.Output.String(), "serve: refused the connection"), "the message blames a peer without a name")
 	}
 	create(n1, "before")
 
@@ -61,6 +64,20 @@ func makeUpgradeMistakes(t *testing.T, old, lateAdvice string) {
 	n1.Binary = old
 	startAll(n1)
 	create(n1, "rolled-back")
+
+	// A node is told to rejoin with the new release. It keeps its vote and its data.
+	n1.Stop()
+	_, err := cluster.RequestRejoin(cluster.Config{DataDir: n1.Dir})
+	check.NoError(t, err)
+	n1.Binary = ""
+	n1.Start()
+	wantRefused(n1)
+	check.False(t, strings.Contains(n1.Output.String(), "has replaced this node"), "the old cluster has replaced n1")
+	_, request, _ := strings.Cut(n1.Output.String(), "with the data that it has, delete ")
+	request, _, _ = strings.Cut(request, "\n")
+	check.NoError(t, os.Remove(request))
+	n1.Binary = old
+	startAll(n1)
 
 	// After a full stop, one node serves nothing, not even from its own state. A majority serves.
 	for _, node := range c.Nodes {
