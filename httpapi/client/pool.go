@@ -100,7 +100,7 @@ func (p *Pool) Take(ctx context.Context) (string, error) {
 	return key, err
 }
 
-// TakeWithReceipt is Take, and also returns the key's receipt, which some key spaces require
+// TakeWithReceipt is Take, and also returns the key's receipt, which the role write needs
 // for a link. The receipt covers all keys that the pool has fetched together.
 func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err error) {
 	p.mu.Lock()
