@@ -156,10 +156,10 @@ func TestCostsCoverAliases(t *testing.T) {
 	row.Unused = 10_000
 	row.Used = 200_000
 	rows := []*pb.Keyspace{row}
-	check.Equal(t, Floors{Auto: true}.Costs(rows)[0].Left, uint64(640_000))
-	check.Equal(t, Floors{Others: 300_000}.Costs(rows)[0].Left, uint64(450_000))
+	check.Equal(t, Floors{Auto: true}.Costs(rows, false)[0].Left, uint64(640_000))
+	check.Equal(t, Floors{Others: 300_000}.Costs(rows, false)[0].Left, uint64(450_000))
 	row.Grow = new(bool)
-	check.Equal(t, Floors{Others: math.MaxUint64}.Costs(rows)[0].Left, uint64(0))
+	check.Equal(t, Floors{Others: math.MaxUint64}.Costs(rows, false)[0].Left, uint64(0))
 }
 
 // numbers has a million keys, and grows.

@@ -12,8 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// The backup is from another cluster, and its key spaces have different sizes. Each needs a
-// floor. A floor that is too high for a key space is refused and not lowered. No key below a key
+// The backup is from another cluster, and its key spaces have different sizes. A floor that is too high for a key space is refused and not lowered. No key below a key
 // space's own floor is issued.
 func TestFloorsOfKeyspaces(t *testing.T) {
 	other := inhabited(t)
@@ -33,7 +32,6 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 		marks [3]uint64 // they include 1, 1 and 3 aliases
 	}{
 		"a floor for all":           {20_000_000 - 4_000_000, nil, `"default"`, [3]uint64{}},
-		"one has none":              {0, floors(digits, 30_000, hex, 500_000), `"wide" has none`, [3]uint64{}},
 		"one is not there":          {30_000, floors("widr", 5), `"widr", which there is not`, [3]uint64{}},
 		"one is a mistake":          {30_000, floors(digits, 1<<62), `above all 1111111111111000000 positions`, [3]uint64{}},
 		"one is beyond":             {30_000, floors(digits, 1_000_001), "", [3]uint64{1_000_000, 167_773, 10_001_003}},

@@ -40,6 +40,9 @@ var (
 	ErrKeyspaceRetired   = newRefusal(pb.Code_KEYSPACE_RETIRED, "the key space is retired, and issues no keys")
 	ErrKeyspaceInUse     = newRefusal(pb.Code_KEYSPACE_IN_USE, "the key space cannot be retired")
 
+	ErrKeyspaceSuspended = newRefusal(pb.Code_KEYSPACE_SUSPENDED,
+		"the key space is suspended after a disaster, and issues no keys until an admin supplies those in use")
+
 	ErrKeyBound = withCode(pb.Code_GENERATED_KEY_BOUND,
 		newRefusal(pb.Code_KEY_BOUND, "the key is or was bound to a link"))
 

@@ -29,23 +29,32 @@ func TestCostsSayWhatEndsOrGrows(t *testing.T) {
 	for _, tt := range []struct {
 		grows bool
 		left  uint64
+		floor uint64
 		want  FloorCost
 	}{
-		{false, 150_001, FloorCost{Burned: 150_000, Left: 1}},
-		{false, 150_000, FloorCost{Burned: 150_000, Ends: true}},
-		{false, 0, FloorCost{}},
-		{true, 100, FloorCost{Burned: 100, GrowsTo: 7, GrownLeft: 8_500_000}},
+		{false, 400_000, 0, FloorCost{Burned: 150_000, Left: 250_000}},
+		{false, 150_000, 0, FloorCost{Burned: 75_000, Left: 75_000}},
+		{false, 150_000, 1_000_000, FloorCost{Burned: 150_000, Ends: true}},
+		{false, 0, 0, FloorCost{}},
+		{true, 100, 0, FloorCost{Burned: 50, Left: 50}},
+		{true, 100, 1_000_000, FloorCost{Burned: 100, GrowsTo: 7, GrownLeft: 8_500_000}},
 	} {
 		tt.want.Keyspace = digits
+		tt.want.Suspended = true
+		tt.want.CountFrom = 1_000_000 - tt.left
+		tt.want.HasLinks = true
+		floors := Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tt.floor}}}
 		w := nearlyUsedUp(t, tt.grows, tt.left)
-		check.Equal(t, Floors{}.Costs(check.Must(w.m.Keyspaces()))[0], tt.want)
+		check.Equal(t, floors.Costs(check.Must(w.m.Keyspaces()), true)[0], tt.want)
 
 		other := newCluster(t, "new", Version, 1)
-		estimate := check.Must(Floors{Auto: true}.EstimateRestore(headerOfBackup(other.backup()), headerOfBackup(w.backup())))
+		estimate := check.Must(floors.EstimateRestore(headerOfBackup(other.backup()), headerOfBackup(w.backup())))
 		check.Equal(t, estimate.Costs[0], tt.want)
 		check.True(t, estimate.LostLog, "the estimate reports a lost log")
 
-		told := w.ok(recoverJumps()).Restored.Keyspaces
+		c := recovery()
+		c.GetRecoverCluster().Floors = floors.Named
+		told := w.ok(c).Restored.Keyspaces
 		check.Equal(t, told[len(told)-1].Left, tt.want.Left+tt.want.GrownLeft)
 	}
 }
@@ -54,8 +63,8 @@ func TestCostsSayWhatEndsOrGrows(t *testing.T) {
 func TestEstimateForTheOwnBackup(t *testing.T) {
 	file := newCluster(t, "old", Version, 1).backup()
 	for left, want := range map[uint64]FloorCost{
-		50_000: {Keyspace: digits, Burned: 10_000, Left: 40_000},
-		10_000: {Keyspace: digits, Burned: 10_000, Ends: true},
+		50_000: {Keyspace: digits, Burned: 10_000, Left: 40_000, CountFrom: 950_000, HasLinks: true},
+		10_000: {Keyspace: digits, Burned: 10_000, Ends: true, CountFrom: 990_000, HasLinks: true},
 	} {
 		w := nearlyUsedUp(t, false, left)
 		estimate := check.Must(Floors{}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(file)))
@@ -80,9 +89,9 @@ func TestEstimateCountsSparedKeys(t *testing.T) {
 func TestEstimateKnowsALostLog(t *testing.T) {
 	lost, w := nearlyUsedUp(t, false, 100_000), newCluster(t, "old", Version, 1)
 	w.both(mayGrow(digits, false))
-	estimate := check.Must(Floors{Others: 1}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(lost.backup())))
+	estimate := check.Must(Floors{}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(lost.backup())))
 	check.True(t, estimate.LostLog, "the estimate reports a lost log")
-	check.True(t, estimate.Costs[0].Ends, "the key space ends")
+	check.True(t, estimate.Costs[0].Suspended, "the key space is suspended")
 }
 
 func TestKeyspacesAfterChangesNothing(t *testing.T) {
@@ -156,22 +165,17 @@ func TestDocumentedSharesOfBurnedKeys(t *testing.T) {
 	}
 
 	restore := func(j *jumper) *pb.Result { return j.restoreJob(j.backup(), &pb.BeginRestore{}) }
-	recovery := func(j *jumper) *pb.Result { return j.do(recoverJumps()) }
-	autoRestore := func(j *jumper) *pb.Result { return j.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true}) }
-	autoRecovery := func(j *jumper) *pb.Result {
-		c := recoverJumps()
-		c.GetRecoverCluster().AutoFloor = true
-		return j.do(c)
+	recovered := func(j *jumper) *pb.Result { return j.do(recovery()) }
+	disastrousRestore := func(j *jumper) *pb.Result {
+		return j.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true, Disasters: true})
 	}
 
 	const page, help = "../docs/recovery-details.md", "../docs/reference/commands.md"
 	wantIn(page, fmt.Sprintf("own backup | up to %.2f %% | up to %.0f %% |", burnedPercent(t, large, true, restore), burnedPercent(t, small, true, restore)))
 	for _, space := range []keyspace.Space{small, largestSmall} {
-		wantIn(page, fmt.Sprintf("| Recovery | %s | %s |", span(large, 1, recovery), span(space, 0, recovery)))
-		for _, event := range []func(*jumper) *pb.Result{autoRecovery, autoRestore} {
-			wantIn(page, fmt.Sprintf("`--floor auto` | %s | %s |", span(large, 1, event), span(space, 0, event)))
+		for _, event := range []func(*jumper) *pb.Result{recovered, disastrousRestore} {
+			wantIn(page, fmt.Sprintf("| Disaster | %s | %s |", span(large, 1, event), span(space, 0, event)))
 		}
 	}
-	wantIn(help, fmt.Sprintf("that is %s of a small key space, and %s of default", span(small, 0, recovery), span(large, 1, recovery)))
-	wantIn(help, fmt.Sprintf("--floor auto burns up to %.0f %% of a small key space", burnedPercent(t, small, true, autoRestore)))
+	wantIn(help, span(large, 1, recovered)+" of default")
 }

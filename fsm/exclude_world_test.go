@@ -96,6 +96,7 @@ func (p *promises) excludedKeys(op *pb.ExcludeKeys, report *pb.Excluded) string 
 		at := nameOfKey{space, state.Key}
 		if h := p.keys[at]; h != nil &&
 			!h.gone &&
+			!op.InUse && // all of these keys are expected to have a holder
 			!slices.Contains(report.MaybeIssued, uint32(i)) &&
 			!p.hasBlockedWord(at) {
 			return fmt.Sprintf("somebody has %s: %+v", text, *h)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
@@ -10,6 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
+
+// LargeKeyspace is the number of keys from which a key space is not suspended after a disaster.
+const LargeKeyspace = disaster.LargeKeyspace
 
 // SpaceOf returns the form of the keys that a row of the table keyspaces describes.
 func SpaceOf(row *pb.Keyspace) keyspace.Space { return spacerow.Space(row) }
@@ -24,11 +28,14 @@ func SetSpace(row *pb.Keyspace, space keyspace.Space) {
 	row.NoLeadingZero = space.NoLeadingZero
 }
 
-// IsRetired reports whether a key space is retired, and so issues no keys. It returns false for an
-// unknown key space.
-func (m *Machine) IsRetired(space string) bool {
+// CheckIssuing returns ErrKeyspaceRetired or ErrKeyspaceSuspended if a key space issues no keys. It returns
+// nil for an unknown key space.
+func (m *Machine) CheckIssuing(space string) error {
 	tiers := m.keys.Published().Tiers[space]
-	return tiers != nil && tiers[len(tiers)-1].Retired
+	if tiers == nil {
+		return nil
+	}
+	return refusalError(keytable.RefuseIssuing(space, tiers[len(tiers)-1].Retired, tiers[0].Suspended))
 }
 
 // PreviewKeyspace returns the result that a CreateKeyspace would have now, and changes nothing. The

@@ -236,7 +236,7 @@ func TestGrownKeyspaceThatWasLost(t *testing.T) {
 	check.Equal(t, d.key("coupons", 0), lost.key("coupons", 0))
 }
 
-// Backups from a lost part of the log always need floors. Other backups do not.
+// Backups from a lost part of the log need floors, unless the restore may be a disaster. Other backups never do.
 func TestBackupsAroundARecovery(t *testing.T) {
 	lost, d := newDriver(t), newDriver(t)
 	early := d.backup()
@@ -256,9 +256,8 @@ func TestBackupsAroundARecovery(t *testing.T) {
 		if r := d.restore(backup.file, 0); r.Code != backup.want {
 			t.Errorf("%s: got %v, want Code = %v", name, r, backup.want)
 		}
-		if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(backup.file))), Floors{}); (err == nil) != (backup.want == pb.Code_OK) {
-			t.Errorf("%s: MayRestore = %v, want it to predict %v", name, err, backup.want)
-		}
+		estimate := check.Must(Floors{}.EstimateRestore(headerOfBackup(d.backup()), headerOfBackup(backup.file)))
+		check.Equal(t, estimate.LostLog, backup.want != pb.Code_OK)
 	}
 	check.Equal(t, d.restore(file, 1000).Code, pb.Code_OK)
 	check.Equal(t, d.restore(late, 0).Code, pb.Code_OK) // this backup belongs to the current log
@@ -281,7 +280,8 @@ func TestBackupBesideTheEndOfASurvivorsLog(t *testing.T) {
 			d.ok(generate(digits, 10))
 			file := lost.backup()
 			check.Equal(t, d.restore(file, 0).Code, pb.Code_RESTORE_REFUSED)
-			check.Error(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}))
+			estimate := check.Must(Floors{}.EstimateRestore(headerOfBackup(d.backup()), headerOfBackup(file)))
+			check.True(t, estimate.LostLog, "the estimate reports a lost log")
 		})
 	}
 }

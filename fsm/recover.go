@@ -32,7 +32,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 
 	m.upgradeTo(op.Version) // the only member knows this command set
 	if m.tx.Uses(cmdset.Recoveries) {
-		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
+		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor || op.Disaster)
 		m.dedup.ForgetKeyRequests(m.tx.Committed)
 	}
 
@@ -43,7 +43,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	m.replaceReceiptSecret()
 	m.tx.Unpublished = true
 	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log
-	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op)}}
+	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op), Disaster: op.Disaster}}
 }
 
 // maxEarlierSecrets is the number of recoveries for which a receipt still permits links.

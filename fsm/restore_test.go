@@ -160,9 +160,6 @@ func TestRestoreOfANewerBackup(t *testing.T) {
 	file := ahead.backup()
 	ahead.ok(generate(digits, 200_000))
 	issued := ahead.ok(lease(digits, 200_000)).Grants[0]
-	if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}); err == nil || !strings.Contains(err.Error(), "lost") {
-		t.Errorf(`MayRestore without a floor: got %v, want an error with "lost"`, err)
-	}
 	if r := d.restore(file, 0); r.Code != pb.Code_RESTORE_REFUSED || !strings.Contains(r.Detail, "lost") {
 		t.Errorf(`without a floor: got %v, want Code = %v and "lost" in Detail`,
 			r, pb.Code_RESTORE_REFUSED)
@@ -314,9 +311,7 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	d.ok(generate(digits, 10))
 	check.Equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(30_001))
 	check.NoError(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(d.backup()))), Floors{}))
-	if d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}) == nil {
-		t.Error("the other cluster's backup was restored without a floor")
-	}
+	check.NoError(t, d.m.MayRestore(headerOfBackup(file), Floors{})) // a disaster needs no floor
 }
 
 // Parts of two restores are never mixed, and late parts are refused.

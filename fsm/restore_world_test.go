@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -31,12 +32,13 @@ func (w *world) backupCommand() *pb.Command {
 		w.beginRestore()
 		if b.job = w.model.State.Version >= 5 && !w.chance(4, "without a job"); b.job {
 			c := cmd(&pb.BeginRestore{
-				Restore:  b.op.Restore,
-				Size:     b.op.Parts,
-				PartSize: 1,
-				Floor:    b.op.Floor,
-				Floors:   b.op.Floors,
-				Attended: w.chance(2, "attended"),
+				Restore:   b.op.Restore,
+				Size:      b.op.Parts,
+				PartSize:  1,
+				Floor:     b.op.Floor,
+				Floors:    b.op.Floors,
+				Attended:  w.chance(2, "attended"),
+				Disasters: b.op.Disasters,
 			})
 			c = w.withRareFields(c)
 			if w.chance(4, "idempotent") {
@@ -101,4 +103,5 @@ func (w *world) beginRestore() {
 		Floors:  floors,
 		Grow:    w.chance(2, "grow"),
 	}
+	b.op.Disasters = w.thorough && w.model.State.Version >= cmdset.Disasters && w.chance(2, "disasters")
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"errors"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -26,7 +27,7 @@ func TestARetiredKeySpaceIssuesNoKeys(t *testing.T) {
 	keys, grant := w.keysOf(tickets.Name, leased), leased.Grants[0]
 
 	check.True(t, w.both(retire(tickets.Name, true)).Keyspace.GetRetired(), "the result says retired")
-	check.True(t, w.m.IsRetired(tickets.Name), "readers see it retired")
+	check.True(t, errors.Is(w.m.CheckIssuing(tickets.Name), ErrKeyspaceRetired), "readers see it retired")
 	link := &pb.Link{Url: "https://example.com/"}
 	for _, c := range []*pb.Command{
 		lease(tickets.Name, 1),
@@ -85,14 +86,14 @@ func TestARestoreLeavesAKeySpaceRetired(t *testing.T) {
 	w.both(retire(tickets.Name, true))
 
 	w.mustRestore(own)
-	check.True(t, w.m.IsRetired(tickets.Name), "it is retired after the restore of an older backup")
+	check.True(t, errors.Is(w.m.CheckIssuing(tickets.Name), ErrKeyspaceRetired), "it is retired after the restore of an older backup")
 	w.mustRestore(tuesday)
 	check.Equal(t, w.keyspace(tickets.Name).Length, uint32(7))
-	check.True(t, w.m.IsRetired(tickets.Name), "it is retired after a backup has added a length")
+	check.True(t, errors.Is(w.m.CheckIssuing(tickets.Name), ErrKeyspaceRetired), "it is retired after a backup has added a length")
 
 	third := newCluster(t, "third", Version, 1)
 	third.mustRestore(w.backup())
-	check.True(t, third.m.IsRetired(tickets.Name), "it is retired in a cluster that has adopted it")
+	check.True(t, errors.Is(third.m.CheckIssuing(tickets.Name), ErrKeyspaceRetired), "it is retired in a cluster that has adopted it")
 }
 
 func TestKeysWithoutALeadingZeroGrowAndSurviveARestore(t *testing.T) {

@@ -38,11 +38,13 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 	case *pb.Command_PutNode:
 		w.fill(op.PutNode.Node, "http", "cluster", "non_voter", "removed", "barred")
 	case *pb.Command_RecoverCluster:
-		w.fill(op.RecoverCluster, "cluster_id")
+		w.fill(op.RecoverCluster, "cluster_id", "disaster")
 		w.fill(op.RecoverCluster.Node, "http", "cluster", "non_voter")
 	case *pb.Command_CreateKeyspace:
 		w.fill(op.CreateKeyspace.Keyspace, "restricted", "require_receipt", "writers_need_receipt", "no_leading_zero", "retired")
 		w.fill(op.CreateKeyspace.Keyspace, keyspaceState...)
+	case *pb.Command_ExcludeKeys:
+		w.fill(op.ExcludeKeys, "in_use")
 	case *pb.Command_Lease:
 		w.fill(op.Lease, "sealed")
 	case *pb.Command_Release:
@@ -84,7 +86,7 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 var keyspaceState = []protoreflect.Name{
 	"id", "created_at", "high_water_mark", "unused", "used", "returned", "buffered", "buffer_term", "lost", "leased_to",
 	"claim_from", "next_burned", "regained", "cursor", "jump", "jump_term", "reached", "skipped", "floor", "seal",
-	"floor_aliases",
+	"floor_aliases", "suspension",
 }
 
 func (w *world) addVisitors(v *pb.Visits) {

@@ -84,6 +84,7 @@ var leastRoles = map[string]pb.Role{
 	"POST /v1/cluster/nodes/:id/readmit": pb.Role_ADMIN,
 	"GET /v1/cluster/retention":          pb.Role_READ,
 	"PUT /v1/cluster/retention":          pb.Role_ADMIN,
+	"POST /v1/cluster/confirm-keyspaces": pb.Role_ADMIN,
 	"PUT /v1/cluster/clock":              pb.Role_ADMIN,
 	"GET /v1/cluster/snapshot":           pb.Role_ADMIN,
 	"PUT /v1/cluster/snapshot":           pb.Role_ADMIN,

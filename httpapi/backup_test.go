@@ -49,7 +49,7 @@ func TestRestoreSnapshot(t *testing.T) {
 		e.wantText(
 			fmt.Sprintf(`{"index":%s,"backup":{"cluster_id":%q,"index":%d,"term":%d,"time":%q},`,
 				e.Header().Get("X-Kgs-Index"), old.ClusterID(), header.Index, header.Term, strictjson.FormatTime(header.Time)),
-			`"adopted":true,"links":1,"links_lost":0,"keyspaces":[{"name":"default",`,
+			`"adopted":true,"disaster":true,"links":1,"links_lost":0,"keyspaces":[{"name":"default",`,
 			`"high_water_mark":12345678901,`,
 			`"warnings":["if cluster `+old.ClusterID()+` issued keys `)
 		want := cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}

@@ -215,6 +215,7 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/cluster/nodes/:id/readmit", admin, closed, cheap, s.members.Readmit),
 		route("POST /v1/cluster/transfer", admin, closed, cheap, s.members.Transfer),
 		route("PUT /v1/cluster/clock", admin, closed, cheap, s.members.SetClock),
+		route("POST /v1/cluster/confirm-keyspaces", admin, closed, cheap, s.keys.ConfirmSpaces),
 		route("GET /v1/cluster/retention", read, neutral, cheap, s.links.Retention),
 		route("PUT /v1/cluster/retention", admin, closed, cheap, s.links.SetRetention),
 		route("GET /v1/cluster/snapshot", admin, closed, snapshots, s.backup.Save, "only"),

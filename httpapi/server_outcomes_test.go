@@ -103,6 +103,8 @@ func changes() map[string]change {
 			replayed: true,
 		},
 
+		"POST /v1/cluster/confirm-keyspaces": {path: "/v1/cluster/confirm-keyspaces", status: 200, replayed: true},
+
 		"POST /v1/keys": {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/exclude": {
 			path:     "/v1/keys/exclude",

@@ -1406,10 +1406,11 @@ type JoinRequest struct {
 	// The node itself asks, and answers at its cluster address.
 	Listens bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
 	// As in BurnRequest, for the replaced directory.
-	Floors []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
-	Keys   []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
-	Codes  []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
-	Leases []*LeaseRow       `protobuf:"bytes,13,rep,name=leases,proto3" json:"leases,omitempty"`
+	Floors     []*pb.Floor       `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
+	Keys       []*pb.ForeignKeys `protobuf:"bytes,11,rep,name=keys,proto3" json:"keys,omitempty"`
+	Codes      []*pb.CodeReport  `protobuf:"bytes,12,rep,name=codes,proto3" json:"codes,omitempty"`
+	Leases     []*LeaseRow       `protobuf:"bytes,13,rep,name=leases,proto3" json:"leases,omitempty"`
+	Exclusions *pb.ExcludeKeys   `protobuf:"bytes,57,opt,name=exclusions,proto3" json:"exclusions,omitempty"`
 	// Log entries of the replaced directory, which the leader should look up.
 	EntryIndexes  []uint64 `protobuf:"varint,20,rep,packed,name=entry_indexes,json=entryIndexes,proto3" json:"entry_indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1530,6 +1531,13 @@ func (x *JoinRequest) GetLeases() []*LeaseRow {
 	return nil
 }
 
+func (x *JoinRequest) GetExclusions() *pb.ExcludeKeys {
+	if x != nil {
+		return x.Exclusions
+	}
+	return nil
+}
+
 func (x *JoinRequest) GetEntryIndexes() []uint64 {
 	if x != nil {
 		return x.EntryIndexes
@@ -1618,7 +1626,9 @@ type BurnRequest struct {
 	// The codes that the loser may have redeemed or revoked.
 	Codes []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
 	// Leases that the cluster should look up. They come in a request of their own, before the keys.
-	Leases        []*LeaseRow `protobuf:"bytes,5,rep,name=leases,proto3" json:"leases,omitempty"`
+	Leases []*LeaseRow `protobuf:"bytes,5,rep,name=leases,proto3" json:"leases,omitempty"`
+	// Keys that the loser has excluded, in a request of their own. Releases up to 0.13.0 neither send nor read them.
+	Exclusions    *pb.ExcludeKeys `protobuf:"bytes,57,opt,name=exclusions,proto3" json:"exclusions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1677,6 +1687,13 @@ func (x *BurnRequest) GetCodes() []*pb.CodeReport {
 func (x *BurnRequest) GetLeases() []*LeaseRow {
 	if x != nil {
 		return x.Leases
+	}
+	return nil
+}
+
+func (x *BurnRequest) GetExclusions() *pb.ExcludeKeys {
+	if x != nil {
+		return x.Exclusions
 	}
 	return nil
 }
@@ -1757,9 +1774,11 @@ type BurnResponse struct {
 	// Always set. Without it, 0.13.0 warns that the cluster has not read BurnRequest.codes.
 	ReadsCodes bool `protobuf:"varint,6,opt,name=reads_codes,json=readsCodes,proto3" json:"reads_codes,omitempty"`
 	// Those of BurnRequest.leases that the cluster has too.
-	SharedLeases  []*LeaseRow `protobuf:"bytes,7,rep,name=shared_leases,json=sharedLeases,proto3" json:"shared_leases,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SharedLeases []*LeaseRow `protobuf:"bytes,7,rep,name=shared_leases,json=sharedLeases,proto3" json:"shared_leases,omitempty"`
+	// The cluster has read BurnRequest.exclusions.
+	ReadsExclusions bool `protobuf:"varint,57,opt,name=reads_exclusions,json=readsExclusions,proto3" json:"reads_exclusions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *BurnResponse) Reset() {
@@ -1839,6 +1858,13 @@ func (x *BurnResponse) GetSharedLeases() []*LeaseRow {
 		return x.SharedLeases
 	}
 	return nil
+}
+
+func (x *BurnResponse) GetReadsExclusions() bool {
+	if x != nil {
+		return x.ReadsExclusions
+	}
+	return false
 }
 
 type RemoveRequest struct {
@@ -2221,7 +2247,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x05 \x01(\x04R\x04term\"\xb1\x03\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xea\x03\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -2234,7 +2260,10 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12+\n" +
 	"\x04keys\x18\v \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
 	"\x05codes\x18\f \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x120\n" +
-	"\x06leases\x18\r \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\x12#\n" +
+	"\x06leases\x18\r \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\x127\n" +
+	"\n" +
+	"exclusions\x189 \x01(\v2\x17.kgs.fsm.v1.ExcludeKeysR\n" +
+	"exclusions\x12#\n" +
 	"\rentry_indexes\x18\x14 \x03(\x04R\fentryIndexesJ\x04\b\n" +
 	"\x10\v\"\x98\x02\n" +
 	"\fJoinResponse\x12\x1d\n" +
@@ -2245,16 +2274,19 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\fentry_hashes\x18\x04 \x03(\v2-.kgs.cluster.v1.JoinResponse.EntryHashesEntryR\ventryHashes\x1a>\n" +
 	"\x10EntryHashesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xcb\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x84\x02\n" +
 	"\vBurnRequest\x12)\n" +
 	"\x06floors\x18\x01 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12+\n" +
 	"\x04keys\x18\x03 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\x04keys\x12,\n" +
 	"\x05codes\x18\x04 \x03(\v2\x16.kgs.fsm.v1.CodeReportR\x05codes\x120\n" +
-	"\x06leases\x18\x05 \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leasesJ\x04\b\x02\x10\x03\"`\n" +
+	"\x06leases\x18\x05 \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\x06leases\x127\n" +
+	"\n" +
+	"exclusions\x189 \x01(\v2\x17.kgs.fsm.v1.ExcludeKeysR\n" +
+	"exclusionsJ\x04\b\x02\x10\x03\"`\n" +
 	"\bLeaseRow\x12\x12\n" +
 	"\x04tier\x18\x01 \x01(\rR\x04tier\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12$\n" +
-	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\xbe\x03\n" +
+	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\xe9\x03\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
 	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
@@ -2263,7 +2295,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tsuspended\x18\x05 \x03(\tR\tsuspended\x12\x1f\n" +
 	"\vreads_codes\x18\x06 \x01(\bR\n" +
 	"readsCodes\x12=\n" +
-	"\rshared_leases\x18\a \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\fsharedLeases\x1a9\n" +
+	"\rshared_leases\x18\a \x03(\v2\x18.kgs.cluster.v1.LeaseRowR\fsharedLeases\x12)\n" +
+	"\x10reads_exclusions\x189 \x01(\bR\x0freadsExclusions\x1a9\n" +
 	"\vBurnedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
@@ -2337,7 +2370,8 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*pb.Floor)(nil),          // 34: kgs.fsm.v1.Floor
 	(*pb.ForeignKeys)(nil),    // 35: kgs.fsm.v1.ForeignKeys
 	(*pb.CodeReport)(nil),     // 36: kgs.fsm.v1.CodeReport
-	(*pb.Used)(nil),           // 37: kgs.fsm.v1.Used
+	(*pb.ExcludeKeys)(nil),    // 37: kgs.fsm.v1.ExcludeKeys
+	(*pb.Used)(nil),           // 38: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
 	31, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
@@ -2357,21 +2391,23 @@ var file_cluster_pb_rpc_proto_depIdxs = []int32{
 	35, // 14: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
 	36, // 15: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
 	20, // 16: kgs.cluster.v1.JoinRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
-	21, // 17: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	28, // 18: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	34, // 19: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	35, // 20: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	36, // 21: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	20, // 22: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
-	37, // 23: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
-	29, // 24: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	30, // 25: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	20, // 26: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	37, // 17: kgs.cluster.v1.JoinRequest.exclusions:type_name -> kgs.fsm.v1.ExcludeKeys
+	21, // 18: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	28, // 19: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	34, // 20: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	35, // 21: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	36, // 22: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	20, // 23: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	37, // 24: kgs.cluster.v1.BurnRequest.exclusions:type_name -> kgs.fsm.v1.ExcludeKeys
+	38, // 25: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
+	29, // 26: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	30, // 27: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	20, // 28: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }

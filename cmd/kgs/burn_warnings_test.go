@@ -42,11 +42,11 @@ func TestRestoreWarnsAboutKeys(t *testing.T) {
 	}
 
 	next := kgs.Serve(t, clitest.ServeArgs(t, t.TempDir())).URL
-	got := run(next, "snapshot restore --floor auto "+file)
+	got := run(next, "snapshot restore --floor orders=1000000 "+file)
 	for _, want := range []string{`this restore ends key space "orders"`, "repeat 'kgs keys exclude'"} {
 		if !strings.Contains(got.Stderr, want) {
 			t.Errorf("got %q, want %q", got.Stderr, want)
 		}
 	}
-	run(next, "snapshot restore --floor auto "+file)
+	run(next, "snapshot restore "+file)
 }

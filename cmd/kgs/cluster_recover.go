@@ -43,12 +43,13 @@ highest term, then the highest index.
   - Redeemable key spaces redeem no code until you run
     'kgs keyspace update NAME --accept-lost-redemptions'.
   - Scheduled backups get new names, and the earlier ones are never deleted.
-  - No key is issued twice. All keys that the lost nodes may have issued are burned: all
-    unused keys, the 5 % of the key space that new leaders may have skipped, and 10
-    million more, or 10 % of a smaller key space. Together, that is 15 to 21 % of a small
-    key space, and 5.0 to 10.0 % of default. If the survivor was away for so long
-    that the others may have issued more, set --floor auto for a billion, or a position.
-    Keys taken before can still be bound to links, but not returned.
+  - No key is issued twice. Each key space burns its unused keys, the 5 % that new leaders
+    may have skipped, and a billion more, or 10 % if that is less: 6.8 to 11.8 % of default.
+  - Key spaces of under ten billion keys lose at most half of their remaining keys. They are
+    suspended until you supply the keys in use; see 'kgs help keys exclude'.
+  - If the lost nodes used over a billion keys of a key space without this node, add their
+    number to the position "count from", and give the sum as --floor NAME=POSITION.
+  - Keys taken before can still be bound to links, but not returned.
   - The lost nodes are removed. 'kgs cluster rejoin' brings one back.
 
 If a majority of the lost nodes starts again, the cluster has two sides. A recovery wins if
@@ -60,8 +61,8 @@ To keep the links of both sides, see 'kgs help cluster rejoin'.
 A node that is only cut off also reports "no majority", so check the other machines first.
 If a majority of the nodes can be started again, start them instead. Then nothing is lost.
 
-To practice on a copy of a data directory, add --copy. It becomes a separate cluster.
-So does any directory whose original still runs.
+To practice on a copy of a data directory, add --copy. It becomes a separate cluster,
+and suspends no key space. So does any directory whose original still runs.
 
 If all disks were rolled back to a snapshot, even that of a single node, run this with
 --floor auto --yes before any node starts.
@@ -72,7 +73,7 @@ them, and not on the leader. The recovered node keeps its own state and all its 
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
 damaged or missing, if its state is intact. It rebuilds a damaged state from its intact rows,
 or from a log that begins at index 1. If acknowledged changes may be lost, it
-says so, and burns keys as above. Batches of codes that were issued after an unreadable log
+says so, and treats keys as above. Batches of codes that were issued after an unreadable log
 entry are lost too, and the command lists them. A damaged survivor is repaired in the same way.
 
 If rows are damaged and the log is too short, the command names their tables. With --force it

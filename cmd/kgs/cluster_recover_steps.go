@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/backup"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
@@ -52,6 +53,9 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 		steps[0] += " Use this build of kgs on every node from now on, because the recovery has upgraded the cluster."
 	}
 
+	if v.copy == "" {
+		steps = append(steps, backup.DisasterSteps(v.Costs)...)
+	}
 	for _, name := range found.Redeemable {
 		const accept = "No code of %s is redeemed for now. Stop your shop, and follow 'kgs help keyspace update', which says when to run '%s'."
 		steps = append(steps, fmt.Sprintf(accept, name, shelltext.KeyspaceCommand("update", name, "--accept-lost-redemptions")))
@@ -77,7 +81,7 @@ func (v survivorView) stepsForExport() []string {
 		start,
 		"Run 'kgs links export >links.jsonl'. If the node stops first, the links that neither this file nor a backup has are lost.",
 		fmt.Sprintf("Stop %s, keep its data directory, and start a new cluster with empty ones. "+
-			"If you have a backup, run 'kgs snapshot restore FILE --floor auto' there. Otherwise run 'kgs cluster init'.", v.Node),
+			"If you have a backup, run 'kgs snapshot restore FILE' there, and follow the steps that it prints. Otherwise run 'kgs cluster init'.", v.Node),
 		"Add any missing domains, and run 'kgs links restore links.jsonl --all --overwrite'. Links that were deleted since the backup are back.",
 		"Create your tokens and webhooks again. Key spaces, exclusions, redemptions and statistics are those of the backup, or lost. " +
 			"Without a backup, also run 'kgs keys exclude FILE' with the keys that you have in use, or kgs can issue them again.",

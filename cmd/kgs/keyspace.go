@@ -26,7 +26,7 @@ import (
 func newKeyspace() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("keyspace", "Create key spaces, and show how many keys are left",
-		newKeyspaceList(f), newKeyspaceCreate(f), newKeyspaceUpdate(f), newKeyspaceStats(f)))
+		newKeyspaceList(f), newKeyspaceCreate(f), newKeyspaceUpdate(f), newKeyspaceStats(f), newKeyspaceConfirm(f)))
 }
 
 func keyspaceRows(t *display.Table, k client.Keyspace) {
@@ -61,6 +61,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 	}
 
 	t.RowIf(k.Retired, "retired", "it issues no keys; its links and codes keep working")
+	t.RowIf(k.Suspension != "", "suspended", display.Cell{Text: suspendedText(k), Style: display.Bad})
 	t.RowIf(k.Standalone, "standalone", "its keys get no links, and are unique only within it")
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 	t.RowIf(k.WritersNeedReceipt, "receipt", "required from the role write for links under taken keys")
@@ -232,7 +233,7 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().BoolVar(&k.AnyCase, "ignore-case", false, "make keys work in upper and lower case; the letters of alphabet and prefix must have one case")
 	cmd.Flags().BoolVar(&k.NoLeadingZero, "no-leading-zero", false, "leave out the keys that start with 0 after the prefix, because a number drops that digit")
 	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
-	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
+	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a lost key space that had used over a billion keys: a `POSITION` above all of them")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require the receipt for a link under a taken key from everybody, not only from the role write; =false: from nobody")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow the form of another key space, for keys that never become links; this cannot be changed later")

@@ -58,6 +58,9 @@ A pipe or a file gets plain numbers, and the columns of --wide without FORM.
 			if !s.Out.JSON {
 				noteBounds(s.Stderr, k)
 			}
+			if k.Suspension != "" && !k.Retired {
+				fmt.Fprintf(s.Stderr, "warning: %s is suspended after a disaster; %s\n", k.Name, suspendedText(k))
+			}
 			warnIfLow(s, k)
 		}
 		return err

@@ -275,5 +275,10 @@ const (
 	SenderKeys          = 20 // a node that needs no token takes the owner of idempotency keys from a valid one
 )
 
+// The changes of command set 20 to recoveries and restores.
+const (
+	Disasters = 20 // a disaster needs no floor, and suspends small key spaces; ConfirmKeyspaces
+)
+
 // Of returns the command set that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -72,8 +72,9 @@ const (
 	Code_INVALID_KEYSPACE   Code = 42
 	Code_TOO_MANY_KEYSPACES Code = 43
 	// The keys of a standalone key space get no links.
-	Code_STANDALONE       Code = 44
-	Code_KEYSPACE_RETIRED Code = 45
+	Code_STANDALONE         Code = 44
+	Code_KEYSPACE_RETIRED   Code = 45
+	Code_KEYSPACE_SUSPENDED Code = 157
 	// New links get their keys from the key space, so it cannot be retired.
 	Code_KEYSPACE_IN_USE Code = 46
 	Code_LINK_EXPIRED    Code = 30
@@ -161,6 +162,7 @@ var (
 		43:  "TOO_MANY_KEYSPACES",
 		44:  "STANDALONE",
 		45:  "KEYSPACE_RETIRED",
+		157: "KEYSPACE_SUSPENDED",
 		46:  "KEYSPACE_IN_USE",
 		30:  "LINK_EXPIRED",
 		31:  "LINK_NOT_YET",
@@ -233,6 +235,7 @@ var (
 		"TOO_MANY_KEYSPACES":     43,
 		"STANDALONE":             44,
 		"KEYSPACE_RETIRED":       45,
+		"KEYSPACE_SUSPENDED":     157,
 		"KEYSPACE_IN_USE":        46,
 		"LINK_EXPIRED":           30,
 		"LINK_NOT_YET":           31,
@@ -500,6 +503,7 @@ type Command struct {
 	//	*Command_UpdateKeyspace
 	//	*Command_ExcludeKeys
 	//	*Command_BurnKeys
+	//	*Command_ConfirmKeyspaces
 	//	*Command_VisitLink
 	//	*Command_AddVisits
 	//	*Command_DeleteVisits
@@ -780,6 +784,15 @@ func (x *Command) GetBurnKeys() *BurnKeys {
 	if x != nil {
 		if x, ok := x.Op.(*Command_BurnKeys); ok {
 			return x.BurnKeys
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetConfirmKeyspaces() *ConfirmKeyspaces {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ConfirmKeyspaces); ok {
+			return x.ConfirmKeyspaces
 		}
 	}
 	return nil
@@ -1093,6 +1106,10 @@ type Command_BurnKeys struct {
 	BurnKeys *BurnKeys `protobuf:"bytes,44,opt,name=burn_keys,json=burnKeys,proto3,oneof"`
 }
 
+type Command_ConfirmKeyspaces struct {
+	ConfirmKeyspaces *ConfirmKeyspaces `protobuf:"bytes,157,opt,name=confirm_keyspaces,json=confirmKeyspaces,proto3,oneof"`
+}
+
 type Command_VisitLink struct {
 	VisitLink *VisitLink `protobuf:"bytes,30,opt,name=visit_link,json=visitLink,proto3,oneof"`
 }
@@ -1232,6 +1249,8 @@ func (*Command_UpdateKeyspace) isCommand_Op() {}
 func (*Command_ExcludeKeys) isCommand_Op() {}
 
 func (*Command_BurnKeys) isCommand_Op() {}
+
+func (*Command_ConfirmKeyspaces) isCommand_Op() {}
 
 func (*Command_VisitLink) isCommand_Op() {}
 
@@ -2043,7 +2062,11 @@ type ExcludeKeys struct {
 	// set 14, every exclusion revokes them.
 	RevokeIssued bool `protobuf:"varint,4,opt,name=revoke_issued,json=revokeIssued,proto3" json:"revoke_issued,omitempty"`
 	// Only report what the command would do.
-	DryRun        bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The keys are a list of those in use, so kgs has issued most of them. A key that can never become unused
+	// again counts as known, and gets no row. The result lists no issued keys, and no voucher code is revoked.
+	// The keys may be longer than those of the key space.
+	InUse         bool `protobuf:"varint,157,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2109,6 +2132,13 @@ func (x *ExcludeKeys) GetRevokeIssued() bool {
 func (x *ExcludeKeys) GetDryRun() bool {
 	if x != nil {
 		return x.DryRun
+	}
+	return false
+}
+
+func (x *ExcludeKeys) GetInUse() bool {
+	if x != nil {
+		return x.InUse
 	}
 	return false
 }
@@ -3331,7 +3361,9 @@ type BeginRestore struct {
 	AutoFloor bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
 	// Disk space that a node needs for the new state, in bytes; 0 before command set 18. Release 0.10.0 sends
 	// the size of the backup's rows without compression, which is more.
-	StateSize     uint64 `protobuf:"varint,22,opt,name=state_size,json=stateSize,proto3" json:"state_size,omitempty"`
+	StateSize uint64 `protobuf:"varint,22,opt,name=state_size,json=stateSize,proto3" json:"state_size,omitempty"`
+	// As in RestoreBackup.
+	Disasters     bool `protobuf:"varint,157,opt,name=disasters,proto3" json:"disasters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3448,6 +3480,13 @@ func (x *BeginRestore) GetStateSize() uint64 {
 		return x.StateSize
 	}
 	return 0
+}
+
+func (x *BeginRestore) GetDisasters() bool {
+	if x != nil {
+		return x.Disasters
+	}
+	return false
 }
 
 // AbortRestore ends a running job without restoring anything.
@@ -3712,7 +3751,10 @@ type RestoreBackup struct {
 	// was lost, a job keeps the skipped keys.
 	Jumps bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
 	// A large margin replaces the floor of key spaces that are not in floors.
-	AutoFloor     bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
+	AutoFloor bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
+	// If the backup's log is not this cluster's, or if there is any floor, the restore is a disaster as in
+	// RecoverCluster. It then needs no floor.
+	Disasters     bool `protobuf:"varint,157,opt,name=disasters,proto3" json:"disasters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3799,6 +3841,13 @@ func (x *RestoreBackup) GetJumps() bool {
 func (x *RestoreBackup) GetAutoFloor() bool {
 	if x != nil {
 		return x.AutoFloor
+	}
+	return false
+}
+
+func (x *RestoreBackup) GetDisasters() bool {
+	if x != nil {
+		return x.Disasters
 	}
 	return false
 }
@@ -4050,7 +4099,9 @@ type RecoverCluster struct {
 	Jumps     bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
 	AutoFloor bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
 	// If set, the node is a copy, and continues as a separate cluster with this id.
-	ClusterId     string `protobuf:"bytes,22,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterId string `protobuf:"bytes,22,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// Every key space burns the margin of auto_floor, and the small ones are suspended; see package disaster.
+	Disaster      bool `protobuf:"varint,157,opt,name=disaster,proto3" json:"disaster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4139,6 +4190,13 @@ func (x *RecoverCluster) GetClusterId() string {
 		return x.ClusterId
 	}
 	return ""
+}
+
+func (x *RecoverCluster) GetDisaster() bool {
+	if x != nil {
+		return x.Disaster
+	}
+	return false
 }
 
 // CreateKeyspace adds a key space. It uses only the fields of the row that define one. If the same key space
@@ -4417,7 +4475,9 @@ type UpdateKeyspace struct {
 	Retired         *bool `protobuf:"varint,5,opt,name=retired,proto3,oneof" json:"retired,omitempty"`
 	// The floor is the end of known leases, and not an admin's estimate. Nothing is added to it, and it may use up
 	// the key space. Result.count is the number of keys that it has burned.
-	ExactFloor    bool `protobuf:"varint,6,opt,name=exact_floor,json=exactFloor,proto3" json:"exact_floor,omitempty"`
+	ExactFloor bool `protobuf:"varint,6,opt,name=exact_floor,json=exactFloor,proto3" json:"exact_floor,omitempty"`
+	// Ends the suspension with this id (Keyspace.suspension). The command is refused during any other suspension.
+	Resume        uint64 `protobuf:"fixed64,157,opt,name=resume,proto3" json:"resume,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4515,6 +4575,50 @@ func (x *UpdateKeyspace) GetExactFloor() bool {
 	return false
 }
 
+func (x *UpdateKeyspace) GetResume() uint64 {
+	if x != nil {
+		return x.Resume
+	}
+	return 0
+}
+
+// ConfirmKeyspaces is an admin's statement that no key space is missing. It clears ClusterState.keyspaces_in_doubt.
+type ConfirmKeyspaces struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmKeyspaces) Reset() {
+	*x = ConfirmKeyspaces{}
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmKeyspaces) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmKeyspaces) ProtoMessage() {}
+
+func (x *ConfirmKeyspaces) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmKeyspaces.ProtoReflect.Descriptor instead.
+func (*ConfirmKeyspaces) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
+}
+
 // BurnKeys adds reported keys (see ForeignKeys) to the table foreign_keys, and burns those of their positions
 // that are free or in quarantine.
 type BurnKeys struct {
@@ -4528,7 +4632,7 @@ type BurnKeys struct {
 
 func (x *BurnKeys) Reset() {
 	*x = BurnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4540,7 +4644,7 @@ func (x *BurnKeys) String() string {
 func (*BurnKeys) ProtoMessage() {}
 
 func (x *BurnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4553,7 +4657,7 @@ func (x *BurnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnKeys.ProtoReflect.Descriptor instead.
 func (*BurnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BurnKeys) GetLengths() []*ForeignKeys {
@@ -4584,7 +4688,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4596,7 +4700,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4609,7 +4713,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -4695,7 +4799,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4811,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4824,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Result) GetCode() Code {
@@ -4897,16 +5001,18 @@ type Restored struct {
 	// The backup is from another cluster, whose key spaces have replaced those of this one.
 	Adopted bool `protobuf:"varint,1,opt,name=adopted,proto3" json:"adopted,omitempty"`
 	// Number of links after the restore, and number of links that were removed.
-	Links         uint64              `protobuf:"varint,2,opt,name=links,proto3" json:"links,omitempty"`
-	LinksLost     uint64              `protobuf:"varint,3,opt,name=links_lost,json=linksLost,proto3" json:"links_lost,omitempty"`
-	Keyspaces     []*RestoredKeyspace `protobuf:"bytes,4,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	Links     uint64              `protobuf:"varint,2,opt,name=links,proto3" json:"links,omitempty"`
+	LinksLost uint64              `protobuf:"varint,3,opt,name=links_lost,json=linksLost,proto3" json:"links_lost,omitempty"`
+	Keyspaces []*RestoredKeyspace `protobuf:"bytes,4,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	// As in RecoverCluster.
+	Disaster      bool `protobuf:"varint,157,opt,name=disaster,proto3" json:"disaster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4918,7 +5024,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4931,7 +5037,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -4962,6 +5068,13 @@ func (x *Restored) GetKeyspaces() []*RestoredKeyspace {
 	return nil
 }
 
+func (x *Restored) GetDisaster() bool {
+	if x != nil {
+		return x.Disaster
+	}
+	return false
+}
+
 type RestoredKeyspace struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4983,7 +5096,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[48]
+	mi := &file_fsm_pb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5108,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[48]
+	mi := &file_fsm_pb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5121,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{48}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -5069,7 +5182,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
 	"checkChain\x12\x1d\n" +
 	"\n" +
-	"behind_gap\x18\a \x01(\bR\tbehindGap\"\xa1\x17\n" +
+	"behind_gap\x18\a \x01(\bR\tbehindGap\"\xef\x17\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -5101,7 +5214,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rgrow_keyspace\x18) \x01(\v2\x18.kgs.fsm.v1.GrowKeyspaceH\x00R\fgrowKeyspace\x12E\n" +
 	"\x0fupdate_keyspace\x18* \x01(\v2\x1a.kgs.fsm.v1.UpdateKeyspaceH\x00R\x0eupdateKeyspace\x12<\n" +
 	"\fexclude_keys\x18+ \x01(\v2\x17.kgs.fsm.v1.ExcludeKeysH\x00R\vexcludeKeys\x123\n" +
-	"\tburn_keys\x18, \x01(\v2\x14.kgs.fsm.v1.BurnKeysH\x00R\bburnKeys\x126\n" +
+	"\tburn_keys\x18, \x01(\v2\x14.kgs.fsm.v1.BurnKeysH\x00R\bburnKeys\x12L\n" +
+	"\x11confirm_keyspaces\x18\x9d\x01 \x01(\v2\x1c.kgs.fsm.v1.ConfirmKeyspacesH\x00R\x10confirmKeyspaces\x126\n" +
 	"\n" +
 	"visit_link\x18\x1e \x01(\v2\x15.kgs.fsm.v1.VisitLinkH\x00R\tvisitLink\x126\n" +
 	"\n" +
@@ -5191,13 +5305,14 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x0e\n" +
 	"\x02as\x18\x03 \x01(\tR\x02as\x12\x16\n" +
-	"\x06partly\x18\x04 \x01(\bR\x06partly\"\x8f\x01\n" +
+	"\x06partly\x18\x04 \x01(\bR\x06partly\"\xa7\x01\n" +
 	"\vExcludeKeys\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12#\n" +
 	"\rrevoke_issued\x18\x04 \x01(\bR\frevokeIssued\x12\x17\n" +
-	"\adry_run\x18\x05 \x01(\bR\x06dryRun\"\xd1\x01\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x16\n" +
+	"\x06in_use\x18\x9d\x01 \x01(\bR\x05inUse\"\xd1\x01\n" +
 	"\bExcluded\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\x04R\x05known\x12\x18\n" +
@@ -5329,7 +5444,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x10\n" +
-	"\x03job\x18< \x01(\bR\x03job\"\xe6\x02\n" +
+	"\x03job\x18< \x01(\bR\x03job\"\x85\x03\n" +
 	"\fBeginRestore\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n" +
@@ -5344,7 +5459,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"auto_floor\x18\x15 \x01(\bR\tautoFloor\x12\x1d\n" +
 	"\n" +
-	"state_size\x18\x16 \x01(\x04R\tstateSize\"z\n" +
+	"state_size\x18\x16 \x01(\x04R\tstateSize\x12\x1d\n" +
+	"\tdisasters\x18\x9d\x01 \x01(\bR\tdisasters\"z\n" +
 	"\fAbortRestore\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x128\n" +
 	"\afailure\x18\x02 \x01(\x0e2\x1e.kgs.fsm.v1.RestoreJob.FailureR\afailure\x12\x16\n" +
@@ -5375,7 +5491,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"SUPERSEDED\x10\x03\x12\v\n" +
 	"\aREFUSED\x10\x04\x12\x10\n" +
 	"\fNOT_PREPARED\x10\x05\x12\v\n" +
-	"\aREVOKED\x10\x06\"\xdd\x01\n" +
+	"\aREVOKED\x10\x06\"\xfc\x01\n" +
 	"\rRestoreBackup\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x14\n" +
 	"\x05parts\x18\x02 \x01(\x04R\x05parts\x12\x14\n" +
@@ -5385,7 +5501,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x04grow\x18\x06 \x01(\bR\x04grow\x12\x14\n" +
 	"\x05jumps\x18\x14 \x01(\bR\x05jumps\x12\x1d\n" +
 	"\n" +
-	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"?\n" +
+	"auto_floor\x18\x15 \x01(\bR\tautoFloor\x12\x1d\n" +
+	"\tdisasters\x18\x9d\x01 \x01(\bR\tdisasters\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\"\x9f\x02\n" +
@@ -5402,7 +5519,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
 	"\bsupplied\x18\a \x01(\bR\bsupplied\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xf9\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x96\x02\n" +
 	"\x0eRecoverCluster\x12$\n" +
 	"\x04node\x18\x01 \x01(\v2\x10.kgs.fsm.v1.NodeR\x04node\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\x12)\n" +
@@ -5413,7 +5530,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"auto_floor\x18\x15 \x01(\bR\tautoFloor\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x16 \x01(\tR\tclusterId\"X\n" +
+	"cluster_id\x18\x16 \x01(\tR\tclusterId\x12\x1b\n" +
+	"\bdisaster\x18\x9d\x01 \x01(\bR\bdisaster\"X\n" +
 	"\x0eCreateKeyspace\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\"(\n" +
@@ -5427,7 +5545,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\x89\x03\n" +
+	"fromLength\"\xa2\x03\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
@@ -5440,12 +5558,14 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"restricted\x88\x01\x01\x12\x1d\n" +
 	"\aretired\x18\x05 \x01(\bH\x03R\aretired\x88\x01\x01\x12\x1f\n" +
 	"\vexact_floor\x18\x06 \x01(\bR\n" +
-	"exactFloorB\a\n" +
+	"exactFloor\x12\x17\n" +
+	"\x06resume\x18\x9d\x01 \x01(\x06R\x06resumeB\a\n" +
 	"\x05_growB\x12\n" +
 	"\x10_require_receiptB\r\n" +
 	"\v_restrictedB\n" +
 	"\n" +
-	"\b_retired\"Q\n" +
+	"\b_retired\"\x12\n" +
+	"\x10ConfirmKeyspaces\"Q\n" +
 	"\bBurnKeys\x121\n" +
 	"\alengths\x18\x01 \x03(\v2\x17.kgs.fsm.v1.ForeignKeysR\alengths\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"]\n" +
@@ -5488,21 +5608,21 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
 	"\fWaitingEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x95\x01\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xb2\x01\n" +
 	"\bRestored\x12\x18\n" +
 	"\aadopted\x18\x01 \x01(\bR\aadopted\x12\x14\n" +
 	"\x05links\x18\x02 \x01(\x04R\x05links\x12\x1d\n" +
 	"\n" +
 	"links_lost\x18\x03 \x01(\x04R\tlinksLost\x12:\n" +
-	"\tkeyspaces\x18\x04 \x03(\v2\x1c.kgs.fsm.v1.RestoredKeyspaceR\tkeyspaces\"\xaa\x01\n" +
+	"\tkeyspaces\x18\x04 \x03(\v2\x1c.kgs.fsm.v1.RestoredKeyspaceR\tkeyspaces\x12\x1b\n" +
+	"\bdisaster\x18\x9d\x01 \x01(\bR\bdisaster\"\xaa\x01\n" +
 	"\x10RestoredKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06burned\x18\x02 \x01(\x04R\x06burned\x12&\n" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xff\n" +
-	"\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\x98\v\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -5542,7 +5662,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x12TOO_MANY_KEYSPACES\x10+\x12\x0e\n" +
 	"\n" +
 	"STANDALONE\x10,\x12\x14\n" +
-	"\x10KEYSPACE_RETIRED\x10-\x12\x13\n" +
+	"\x10KEYSPACE_RETIRED\x10-\x12\x17\n" +
+	"\x12KEYSPACE_SUSPENDED\x10\x9d\x01\x12\x13\n" +
 	"\x0fKEYSPACE_IN_USE\x10.\x12\x10\n" +
 	"\fLINK_EXPIRED\x10\x1e\x12\x10\n" +
 	"\fLINK_NOT_YET\x10\x1f\x12\x10\n" +
@@ -5594,7 +5715,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                  // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -5642,37 +5763,38 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*SetClock)(nil),           // 43: kgs.fsm.v1.SetClock
 	(*GrowKeyspace)(nil),       // 44: kgs.fsm.v1.GrowKeyspace
 	(*UpdateKeyspace)(nil),     // 45: kgs.fsm.v1.UpdateKeyspace
-	(*BurnKeys)(nil),           // 46: kgs.fsm.v1.BurnKeys
-	(*Grant)(nil),              // 47: kgs.fsm.v1.Grant
-	(*Result)(nil),             // 48: kgs.fsm.v1.Result
-	(*Restored)(nil),           // 49: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil),   // 50: kgs.fsm.v1.RestoredKeyspace
-	nil,                        // 51: kgs.fsm.v1.Result.BurnedEntry
-	nil,                        // 52: kgs.fsm.v1.Result.WaitingEntry
-	(*RecordVisits)(nil),       // 53: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),         // 54: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),       // 55: kgs.fsm.v1.SetRetention
-	(*TakeCodes)(nil),          // 56: kgs.fsm.v1.TakeCodes
-	(*ChangeCode)(nil),         // 57: kgs.fsm.v1.ChangeCode
-	(*RevokeTake)(nil),         // 58: kgs.fsm.v1.RevokeTake
-	(*UpdateTake)(nil),         // 59: kgs.fsm.v1.UpdateTake
-	(*ChangeCertificates)(nil), // 60: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 61: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 62: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 63: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 64: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 65: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 66: kgs.fsm.v1.Node
-	(*Link)(nil),               // 67: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 68: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 69: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 70: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 71: kgs.fsm.v1.Role
-	(*ForeignKeys)(nil),        // 72: kgs.fsm.v1.ForeignKeys
-	(*Token)(nil),              // 73: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 74: kgs.fsm.v1.Domain
-	(*CodeChange)(nil),         // 75: kgs.fsm.v1.CodeChange
-	(*Webhook)(nil),            // 76: kgs.fsm.v1.Webhook
+	(*ConfirmKeyspaces)(nil),   // 46: kgs.fsm.v1.ConfirmKeyspaces
+	(*BurnKeys)(nil),           // 47: kgs.fsm.v1.BurnKeys
+	(*Grant)(nil),              // 48: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 49: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 50: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 51: kgs.fsm.v1.RestoredKeyspace
+	nil,                        // 52: kgs.fsm.v1.Result.BurnedEntry
+	nil,                        // 53: kgs.fsm.v1.Result.WaitingEntry
+	(*RecordVisits)(nil),       // 54: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 55: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 56: kgs.fsm.v1.SetRetention
+	(*TakeCodes)(nil),          // 57: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 58: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 59: kgs.fsm.v1.RevokeTake
+	(*UpdateTake)(nil),         // 60: kgs.fsm.v1.UpdateTake
+	(*ChangeCertificates)(nil), // 61: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 62: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 63: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 64: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 65: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 66: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 67: kgs.fsm.v1.Node
+	(*Link)(nil),               // 68: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 69: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 70: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 71: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 72: kgs.fsm.v1.Role
+	(*ForeignKeys)(nil),        // 73: kgs.fsm.v1.ForeignKeys
+	(*Token)(nil),              // 74: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 75: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 76: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 77: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -5699,73 +5821,74 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	44, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
 	45, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
 	16, // 23: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
-	46, // 24: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
-	22, // 25: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	23, // 26: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	24, // 27: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	53, // 28: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	54, // 29: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
-	41, // 30: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	43, // 31: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	42, // 32: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	11, // 33: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	6,  // 34: kgs.fsm.v1.Command.expire_records:type_name -> kgs.fsm.v1.ExpireRecords
-	8,  // 35: kgs.fsm.v1.Command.initialize:type_name -> kgs.fsm.v1.Initialize
-	55, // 36: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	56, // 37: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
-	57, // 38: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
-	58, // 39: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
-	59, // 40: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
-	28, // 41: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	29, // 42: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	60, // 43: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
-	27, // 44: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	61, // 45: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	62, // 46: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	63, // 47: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	64, // 48: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	65, // 49: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	66, // 50: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	47, // 51: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	20, // 52: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	67, // 53: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	19, // 54: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	68, // 55: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	25, // 56: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	25, // 57: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	69, // 58: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	70, // 59: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	36, // 60: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 61: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	34, // 62: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	31, // 63: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 64: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	49, // 65: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 66: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	36, // 67: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	71, // 68: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	66, // 69: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	36, // 70: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	65, // 71: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	72, // 72: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
-	0,  // 73: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	67, // 74: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	47, // 75: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	49, // 76: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	73, // 77: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	74, // 78: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	65, // 79: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	75, // 80: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
-	17, // 81: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
-	51, // 82: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
-	52, // 83: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
-	76, // 84: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	50, // 85: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	86, // [86:86] is the sub-list for method output_type
-	86, // [86:86] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	47, // 24: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
+	46, // 25: kgs.fsm.v1.Command.confirm_keyspaces:type_name -> kgs.fsm.v1.ConfirmKeyspaces
+	22, // 26: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	23, // 27: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	24, // 28: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	54, // 29: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	55, // 30: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	41, // 31: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	43, // 32: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	42, // 33: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	11, // 34: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	6,  // 35: kgs.fsm.v1.Command.expire_records:type_name -> kgs.fsm.v1.ExpireRecords
+	8,  // 36: kgs.fsm.v1.Command.initialize:type_name -> kgs.fsm.v1.Initialize
+	56, // 37: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	57, // 38: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	58, // 39: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	59, // 40: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	60, // 41: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
+	28, // 42: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	29, // 43: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	61, // 44: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	27, // 45: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	62, // 46: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	63, // 47: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	64, // 48: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	65, // 49: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	66, // 50: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	67, // 51: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	48, // 52: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	20, // 53: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	68, // 54: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	19, // 55: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	69, // 56: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	25, // 57: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	25, // 58: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	70, // 59: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	71, // 60: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	36, // 61: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 62: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	34, // 63: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	31, // 64: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 65: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	50, // 66: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 67: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	36, // 68: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	72, // 69: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	67, // 70: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	36, // 71: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	66, // 72: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	73, // 73: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
+	0,  // 74: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	68, // 75: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	48, // 76: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	50, // 77: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	74, // 78: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	75, // 79: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	66, // 80: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	76, // 81: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	17, // 82: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
+	52, // 83: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
+	53, // 84: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
+	77, // 85: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	51, // 86: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	87, // [87:87] is the sub-list for method output_type
+	87, // [87:87] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	87, // [87:87] is the sub-list for extension extendee
+	0,  // [0:87] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -5802,6 +5925,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_UpdateKeyspace)(nil),
 		(*Command_ExcludeKeys)(nil),
 		(*Command_BurnKeys)(nil),
+		(*Command_ConfirmKeyspaces)(nil),
 		(*Command_VisitLink)(nil),
 		(*Command_AddVisits)(nil),
 		(*Command_DeleteVisits)(nil),
@@ -5837,7 +5961,7 @@ func file_fsm_pb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   51,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

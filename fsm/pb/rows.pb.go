@@ -269,8 +269,11 @@ type Keyspace struct {
 	// Like require_receipt, but only for commands with CreateLink.by_writer. A new key space starts with it, and
 	// UpdateKeyspace.require_receipt clears it. The row of the last tier decides.
 	WritersNeedReceipt bool `protobuf:"varint,36,opt,name=writers_need_receipt,json=writersNeedReceipt,proto3" json:"writers_need_receipt,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// While it is not 0, the key space issues no keys, because a disaster may have lost the record of some. Each
+	// suspension has another id. Only the row of the first tier has it.
+	Suspension    uint64 `protobuf:"fixed64,157,opt,name=suspension,proto3" json:"suspension,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Keyspace) Reset() {
@@ -567,6 +570,13 @@ func (x *Keyspace) GetWritersNeedReceipt() bool {
 		return x.WritersNeedReceipt
 	}
 	return false
+}
+
+func (x *Keyspace) GetSuspension() uint64 {
+	if x != nil {
+		return x.Suspension
+	}
+	return 0
 }
 
 // Tally says what has become of the used positions of a key space. Those that are not counted here, nor as buffered,
@@ -1951,8 +1961,10 @@ type ClusterState struct {
 	// The values of receipt_secret that the latest recoveries have replaced, oldest first, from command set 20 on.
 	// Their receipts permit links, but no returns.
 	EarlierReceiptSecrets [][]byte `protobuf:"bytes,23,rep,name=earlier_receipt_secrets,json=earlierReceiptSecrets,proto3" json:"earlier_receipt_secrets,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// A disaster may have lost a whole key space, so new small ones start suspended. See ConfirmKeyspaces.
+	KeyspacesInDoubt bool `protobuf:"varint,157,opt,name=keyspaces_in_doubt,json=keyspacesInDoubt,proto3" json:"keyspaces_in_doubt,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ClusterState) Reset() {
@@ -2137,6 +2149,13 @@ func (x *ClusterState) GetEarlierReceiptSecrets() [][]byte {
 		return x.EarlierReceiptSecrets
 	}
 	return nil
+}
+
+func (x *ClusterState) GetKeyspacesInDoubt() bool {
+	if x != nil {
+		return x.KeyspacesInDoubt
+	}
+	return false
 }
 
 // Recovery is a place in the log at which the cluster was recovered with one node, or adopted
@@ -2863,7 +2882,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\xb9\t\n" +
+	"kgs.fsm.v1\"\xda\t\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2913,7 +2932,10 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05tally\x18! \x01(\v2\x11.kgs.fsm.v1.TallyR\x05tally\x12&\n" +
 	"\x0fno_leading_zero\x18\" \x01(\bR\rnoLeadingZero\x12\x18\n" +
 	"\aretired\x18# \x01(\bR\aretired\x120\n" +
-	"\x14writers_need_receipt\x18$ \x01(\bR\x12writersNeedReceipt\"-\n" +
+	"\x14writers_need_receipt\x18$ \x01(\bR\x12writersNeedReceipt\x12\x1f\n" +
+	"\n" +
+	"suspension\x18\x9d\x01 \x01(\x06R\n" +
+	"suspension\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +
@@ -3060,7 +3082,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\x8e\x06\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xbd\x06\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -3090,7 +3112,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\fchange_index\x18\x15 \x01(\x04R\vchangeIndex\x12\x1f\n" +
 	"\vchange_term\x18\x16 \x01(\x04R\n" +
 	"changeTerm\x126\n" +
-	"\x17earlier_receipt_secrets\x18\x17 \x03(\fR\x15earlierReceiptSecrets\"\x9c\x01\n" +
+	"\x17earlier_receipt_secrets\x18\x17 \x03(\fR\x15earlierReceiptSecrets\x12-\n" +
+	"\x12keyspaces_in_doubt\x18\x9d\x01 \x01(\bR\x10keyspacesInDoubt\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +

@@ -82,6 +82,7 @@ const (
 	CodeKeyspaceExists     = "keyspace_exists"
 	CodeKeyspacesMeet      = "keyspaces_meet"
 	CodeKeyspaceRetired    = "keyspace_retired"
+	CodeKeyspaceSuspended  = "keyspace_suspended"
 	CodeKeyspaceInUse      = "keyspace_in_use"
 	CodeTooManyKeyspaces   = "too_many_keyspaces"
 	CodeWrongCluster       = "wrong_cluster"

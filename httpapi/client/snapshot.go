@@ -89,7 +89,8 @@ func (b *headerBuffer) Write(p []byte) (int, error) {
 type Restored struct {
 	Index     uint64             `json:"index"`
 	Backup    BackupOrigin       `json:"backup"`
-	Adopted   bool               `json:"adopted"` // the backup came from another cluster
+	Adopted   bool               `json:"adopted"`            // the backup came from another cluster
+	Disaster  bool               `json:"disaster,omitempty"` // writes may be lost, so small key spaces are suspended
 	Links     uint64             `json:"links"`
 	LinksLost uint64             `json:"links_lost"` // links that existed before and are not in the backup
 	Keyspaces []RestoredKeyspace `json:"keyspaces"`
@@ -120,17 +121,16 @@ func WithFloor(keyspace string, position uint64) Option {
 	return func(o *options) { o.floors = append(o.floors, fmt.Sprintf("%s=%d", keyspace, position)) }
 }
 
-// WithAutoFloor lets the cluster choose the floor of a restore for all key spaces without
-// [WithFloor]. It assumes that at most a billion keys were issued after the backup, or a tenth
-// of a smaller key space.
+// WithAutoFloor declares that the cluster has lost writes, even if the backup is its own. The restore is
+// then a disaster, as that of another cluster's backup always is: it burns a wide margin in every key space,
+// and suspends the small ones.
 func WithAutoFloor() Option {
 	return func(o *options) { o.floors = append(o.floors, "auto") }
 }
 
 // Restore restores the backup in file into the running cluster. Afterwards, no key below the
 // position floor is issued, in any key space without its own floor ([WithFloor]); 0 means no
-// floor. A backup from another cluster needs a floor for each key space. Retries use the same
-// idempotency key, so the backup is restored only once.
+// floor. Retries use the same idempotency key, so the backup is restored only once.
 //
 // Restore starts a job and waits for it. It only sends the file again if the node that received
 // it fails before the others have a copy. If ctx ends first, Restore takes up to two more

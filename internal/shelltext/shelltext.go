@@ -44,6 +44,11 @@ func KeyspaceCommand(verb, name string, flags ...string) string {
 	return Join(slices.Concat(start, []string{name}, flags)...)
 }
 
+// ResumeCommand returns the command that ends the suspension of a key space. The user replaces FILE.
+func ResumeCommand(name string) string {
+	return "kgs keys exclude FILE --keyspace " + Word(name) + " --resume"
+}
+
 // DataDirFlag returns the flag --data-dir for dir. The path is absolute, because the user's shell
 // need not have the working directory of the node.
 func DataDirFlag(dir string) string {

@@ -100,8 +100,8 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	if (op.Ttl != 0 || op.ExpiresAt != 0) && m.isNeverValid(batch) {
 		return code(pb.Code_LINK_TIMES)
 	}
-	if s.Row.Retired {
-		return code(pb.Code_KEYSPACE_RETIRED)
+	if why := m.whyNoKeys(s.Row.Name); why != pb.Code_OK {
+		return code(why)
 	}
 
 	r := &pb.Result{Count: op.Count, NotBefore: op.NotBefore}

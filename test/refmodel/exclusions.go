@@ -66,7 +66,13 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 	}
 
 	for {
-		next, _ := nextOf(tiers[len(tiers)-1], nil)
+		last := tiers[len(tiers)-1]
+		if op.InUse || tiers[0].Row.Suspension != 0 {
+			last = newSpace(proto.CloneOf(last.Row), last.Perm)
+			last.Row.Grow = new(true)
+		}
+
+		next, _ := nextOf(last, nil)
 		if next == nil {
 			break
 		}
@@ -82,11 +88,11 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 			if len(report.FirstInvalid) < maxInvalid {
 				report.FirstInvalid = append(report.FirstInvalid, uint32(i))
 			}
-		case seen[key], s.Perm.IsUnnumbered(key):
+		case seen[key], s.Perm.IsUnnumbered(key), op.InUse && m.isUsedForGood(s, key):
 			report.Known++
-		case m.since(14) && m.isUnrevokedCode(s, key):
+		case m.since(14) && !op.InUse && m.isUnrevokedCode(s, key):
 			m.excludeCode(op, s, key, uint32(i), report)
-		case m.excludeKey(op, s, key, report):
+		case m.excludeKey(op, s, key, report) && !op.InUse:
 			report.MaybeIssued = append(report.MaybeIssued, uint32(i))
 			if m.isUnrevokedCode(s, key) { // before command set 14
 				m.Codes[s.Row.Name].Revoked[key] = true

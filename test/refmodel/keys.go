@@ -191,8 +191,8 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	if len(all) == 0 {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
-	if m.isRetired(op.Keyspace) {
-		return code(pb.Code_KEYSPACE_RETIRED)
+	if why := m.whyNoKeys(op.Keyspace); why != pb.Code_OK {
+		return code(why)
 	}
 	for _, tier := range all {
 		m.endQuarantine(tier)

@@ -106,6 +106,9 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 
 	row.ClaimFrom = claimStart(row)
 	s := newSpace(row, perm)
+	if m.State.KeyspacesInDoubt && perm.Size() < largeKeyspace {
+		row.Suspension = m.suspensionID()
+	}
 	if m.since(3) && !m.beginAbove(s, op.Floor) {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
@@ -189,6 +192,9 @@ func (m *Model) beginAbove(s *Space, floor uint64) bool {
 	}
 
 	lost := m.lost(s.Row)
+	if s.Row.Suspension != 0 {
+		lost = min(lost, size/2)
+	}
 	if leavesNone(floor) || lost >= size {
 		return false
 	}
@@ -272,6 +278,11 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
 
+	first := m.Lengths(op.Keyspace)[0].Row
+	if op.Resume != 0 && first.Suspension != 0 && op.Resume != first.Suspension {
+		return code(pb.Code_KEYSPACE_SUSPENDED)
+	}
+
 	var burned uint64
 	if op.Floor > 0 && op.ExactFloor {
 		burned = m.burnBelow(m.Lengths(op.Keyspace), op.Floor)
@@ -291,6 +302,9 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	}
 	if op.Retired != nil {
 		s.Row.Retired = *op.Retired
+	}
+	if op.Resume != 0 {
+		first.Suspension = 0
 	}
 	if op.AcceptLostRedemptions && s.Row.Redeemable {
 		c := m.codesOf(s.Row.Name)

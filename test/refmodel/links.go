@@ -129,8 +129,8 @@ func (m *Model) keyOfNewLink(op *pb.CreateLink) (string, pb.Code) {
 		return "", pb.Code_STANDALONE
 	case op.TakenKey != "":
 		return m.folded(op.TakenKey), m.checkTaken(op)
-	case m.isRetired(op.Keyspace):
-		return "", pb.Code_KEYSPACE_RETIRED
+	case m.whyNoKeys(op.Keyspace) != pb.Code_OK:
+		return "", m.whyNoKeys(op.Keyspace)
 	case op.Generated == nil && (op.FindIfExists || m.since(14)):
 		return "", pb.Code_GENERATED_KEY_BOUND
 	}

@@ -196,6 +196,8 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 		return m.lease(op.Lease)
 	case *pb.Command_ExcludeKeys:
 		return m.excludeKeys(op.ExcludeKeys)
+	case *pb.Command_ConfirmKeyspaces:
+		return m.confirmKeyspaces()
 	case *pb.Command_BurnKeys:
 		return m.burnKeys(op.BurnKeys)
 	case *pb.Command_TakeCodes:
@@ -245,7 +247,7 @@ func isForClient(c *pb.Command) bool {
 		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys,
 		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_BurnKeys, *pb.Command_CreateToken, *pb.Command_RevokeToken,
 		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup,
-		*pb.Command_Initialize:
+		*pb.Command_Initialize, *pb.Command_ConfirmKeyspaces:
 		return true
 	case *pb.Command_ExcludeKeys:
 		return !c.GetExcludeKeys().GetDryRun()

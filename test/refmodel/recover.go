@@ -35,7 +35,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	}
 
 	m.use(op.Version)
-	m.noteRecovery(nil, op.Jumps, op.AutoFloor)
+	m.noteRecovery(nil, op.Jumps, op.AutoFloor || op.Disaster)
 	if op.ClusterId != "" {
 		m.State.ClusterId = op.ClusterId
 	}
@@ -53,27 +53,42 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		})
 	}
 
-	told := &pb.Restored{Links: m.State.Links}
+	var suspended map[string]bool
+	if op.Disaster {
+		suspended = toSuspend(m.Spaces)
+		m.suspend(suspended)
+	}
+
+	told := &pb.Restored{Links: m.State.Links, Disaster: op.Disaster}
 	for i := 0; i < len(m.Spaces); i++ {
 		s := m.Spaces[i]
 		size, known, used := s.Perm.Size(), s.Row.HighWaterMark, s.Row.Used
 		mark := known
+		var keep uint64
 		if m.Space(s.Row.Name) == s {
 			g := margin{adoptMargin, widened(op.Grow), op.Jumps}
-			if op.AutoFloor && !named(s, op.Floors) {
+			if op.Disaster || op.AutoFloor && !named(s, op.Floors) {
 				g = margin{autoMargin, widened(true), op.Jumps}
 			}
 
 			s.Row.FloorAliases = max(s.Row.FloorAliases, m.aliasesAhead(s.Row))
-			mark = max(known+m.aliasesAhead(s.Row)+m.withBlocked(g, s.Row), s.mark(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
-			mark = max(aboveExclusions(mark, known, size, m.excluded.count(s)), m.pastExcluded(m.excluded, s, known, mark))
-			if next, _ := nextOf(s, m.Spaces); mark >= size && op.Grow && next != nil {
+			floor := floorOf(s, op.Floor, op.Floors)
+			reach := func(margin uint64) uint64 {
+				mark := max(known+m.aliasesAhead(s.Row)+margin, s.mark(m.Lengths(s.Row.Name), floor, op.Jumps))
+				return max(aboveExclusions(mark, known, size, m.excluded.count(s)), m.pastExcluded(m.excluded, s, known, mark))
+			}
+
+			mark = reach(m.withBlocked(g, s.Row))
+			if suspended[s.Row.Name] {
+				mark, keep = keepHalf(size, known, m.aliasesAhead(s.Row), half(s.Row), mark, min(floor, 1)*reach(0))
+			}
+			if next, _ := nextOf(s, m.Spaces); mark >= size && keep == 0 && op.Grow && next != nil {
 				next.Row.Id, next.Row.CreatedAt = m.State.NextKeyspace, m.State.Clock
 				m.begin(next, m.pastExcluded(m.excluded, next, 0, s.Row.NextBurned))
 				m.State.NextKeyspace++
 				m.Spaces = append(m.Spaces, next)
 				m.tallyOf(next).Burned += next.Row.Used
-			} else if m.since(3) {
+			} else if m.since(3) && keep == 0 {
 				s.burnNext(mark, g)
 			}
 
@@ -81,9 +96,15 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		}
 
 		s.Row.HighWaterMark, s.Row.Unused = mark, mark-s.usedBelow(mark)
+		spared := lowestFree(keep, mark, s)
 		m.block(s, mark)
 		s.unseal()
 		s.first = mark
+		for _, pos := range spared {
+			s.put(pos, 0)
+			s.first = spared[0]
+			m.tallyOf(s).Burned--
+		}
 		s.Row.LeasedTo = mark
 		s.Row.Lost, s.Row.Buffered = s.Row.Lost+s.Row.Buffered, 0
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
@@ -91,7 +112,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			HighWaterMark: mark,
 			Burned:        s.Row.Used - used,
 			Margin:        mark - known,
-			Left:          size - mark,
+			Left:          size - mark + keep,
 			Length:        lengthTold(s, op.Grow),
 		})
 	}

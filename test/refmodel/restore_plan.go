@@ -19,6 +19,9 @@ type restorePlan struct {
 	ahead  bool // the backup has entries that this log lacks
 	merges bool // both sides have continued the same key spaces; this implies ahead
 
+	disaster  bool
+	suspended map[string]bool
+
 	margin margin   // what is burned above the known keys
 	spaces []*Space // all tiers before they are burned; the list grows with the key spaces
 	nextID uint32
@@ -36,6 +39,7 @@ type restoredTier struct {
 	known   uint64 // the higher of the two sides' high-water marks
 	reached uint64 // no side can have issued a key from this position on
 	mark    uint64 // the positions below it are burned
+	keep    uint64 // except for this many free ones
 
 	// In a merge, the other side was at these positions of this tier and of the next one.
 	theirMark, theirNext uint64
@@ -45,14 +49,21 @@ type restoredTier struct {
 func (m *Model) planRestore(op *pb.RestoreBackup, b *backup) *restorePlan {
 	p := &restorePlan{m: m, op: op, b: b}
 	p.chooseSpaces()
+	p.disaster = op.Disasters && (p.lostLog() || op.AutoFloor || op.Floor != 0 || len(op.Floors) > 0)
+	if p.disaster {
+		p.op = proto.CloneOf(op)
+		p.op.AutoFloor = true
+		p.suspended = toSuspend(p.spaces)
+	}
 	if !p.isAllowed() {
 		return nil
 	}
 
 	p.nextID = max(m.State.NextKeyspace, b.header.NextKeyspace)
 	p.told = &pb.Restored{
-		Adopted: p.adopts || b.header.ClusterId != m.State.ClusterId,
-		Links:   b.header.Links,
+		Adopted:  p.adopts || b.header.ClusterId != m.State.ClusterId,
+		Links:    b.header.Links,
+		Disaster: p.disaster,
 	}
 
 	for i := 0; i < len(p.spaces); i++ {
@@ -125,7 +136,7 @@ func (p *restorePlan) isLast(s *Space) bool {
 // tierAt combines what the two sides know about p.spaces[i].
 func (p *restorePlan) tierAt(i int) *restoredTier {
 	s := p.spaces[i]
-	l := &restoredTier{autoFloor: p.op.AutoFloor && !named(s, p.op.Floors)}
+	l := &restoredTier{autoFloor: p.disaster || p.op.AutoFloor && !named(s, p.op.Floors)}
 	if p.merges {
 		l.theirMark, l.theirNext = p.b.reached(s, p.spaces)
 	}
@@ -168,14 +179,18 @@ func (p *restorePlan) raiseBurnLimit(l *restoredTier) bool {
 	}
 
 	l.reached = p.reach(l, tiers, above)
+	if p.suspended[s.Row.Name] {
+		p.keepHalf(l, tiers)
+	}
 	mark := max(l.reached, l.known)
 	grown, _ := nextOf(s, p.spaces)
-	grows := mark >= size && p.op.Grow && grown != nil
+	grows := mark >= size && l.keep == 0 && p.op.Grow && grown != nil
 	if !p.floorFits(s, tiers, grows) {
 		return false
 	}
 
 	switch {
+	case l.keep > 0:
 	case grows:
 		grown.Row.Id = p.nextID
 		grown.Row.CreatedAt = p.m.State.Clock
@@ -193,6 +208,21 @@ func (p *restorePlan) raiseBurnLimit(l *restoredTier) bool {
 
 	l.mark = min(mark, size)
 	return true
+}
+
+// keepHalf lowers l.reached for the last tier of a suspended key space.
+func (p *restorePlan) keepHalf(l *restoredTier, tiers []*Space) {
+	ours, theirs := l.ours.Row, l.theirs.Row
+	keep := half(ours)
+	if theirs.Name != "" {
+		keep = min(keep, half(theirs))
+	} else if p.m.spaceOf(uint64(ours.Id)) == nil || p.adopts { // the restore has added the tier
+		keep = half(&pb.Keyspace{Alphabet: ours.Alphabet, Length: ours.Length, NoLeadingZero: ours.NoLeadingZero})
+	}
+
+	aliases := minus(max(ours.Unused+ours.Used, theirs.Unused+theirs.Used), l.known)
+	atFloor := min(p.floor(l.ours), 1) * p.reach(l, tiers, margin{share: 1})
+	l.reached, l.keep = keepHalf(l.ours.Perm.Size(), l.known, aliases, keep, l.reached, atFloor)
 }
 
 // reach returns how far lost entries may have got in a last tier. That can be beyond its end.
@@ -236,13 +266,17 @@ func (p *restorePlan) burn(l *restoredTier) {
 	if p.m.since(12) && !p.lostLog() {
 		burnt.holdLeases(s)
 	}
-	if p.m.Job() != nil && p.op.Jumps {
+	if l.keep > 0 {
+		kept := *s
+		kept.skipped = lowestFree(l.keep, l.mark, s, l.theirs)
+		burnt.spare(&kept, l.theirs)
+	} else if p.m.Job() != nil && p.op.Jumps {
 		p.spareSkipped(l, burnt)
 	}
 	p.burnt = append(p.burnt, burnt)
 
 	firstNew := l.mark
-	if p.merges && len(burnt.skipped) > 0 {
+	if (p.merges || l.keep > 0) && len(burnt.skipped) > 0 {
 		firstNew = slices.Min(burnt.skipped)
 	}
 	p.told.Keyspaces = append(p.told.Keyspaces, &pb.RestoredKeyspace{
@@ -323,7 +357,10 @@ func (p *restorePlan) applyHeader() {
 func (p *restorePlan) noteLosses() {
 	m, theirs := p.m, p.b.header.Recoveries
 	before := losses(m.State.Recoveries).Count
-	if p.lostLog() {
+	if p.disaster {
+		m.suspend(p.suspended)
+	}
+	if p.lostLog() || p.disaster {
 		m.noteRecovery(theirs, p.op.Jumps, p.op.AutoFloor)
 	}
 	if p.merges {

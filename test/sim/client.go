@@ -323,7 +323,7 @@ func (c *client) batch() {
 		}
 		body.WriteString(wire.NewLink(ops[i]) + "\n")
 	}
-	began, timeout, on := c.w.history.Tick(), c.timeout(), c.home.occasion("")
+	began, timeout, on := c.w.history.Tick(), c.timeout(), c.w.occasion(c.home, "")
 	a := c.w.send(c.home, wire.Request{
 		Method:  http.MethodPost,
 		Path:    "/v1/links/batch",

@@ -57,8 +57,12 @@ func (w *world) send(p *process, r wire.Request) wire.Answer {
 	}
 }
 
-func (p *process) occasion(token string) wire.Occasion {
-	return wire.Occasion{Token: token != "", OldCommands: p.node.Machine().Version() < fsm.Version}
+func (w *world) occasion(p *process, token string) wire.Occasion {
+	return wire.Occasion{
+		Token:       token != "",
+		Recovered:   w.recoveries.Load() > 0,
+		OldCommands: p.node.Machine().Version() < fsm.Version,
+	}
 }
 
 // serving is what a front end does besides answering: it brings the visits to the log. Its

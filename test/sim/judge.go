@@ -44,7 +44,7 @@ func (w *world) recover() (well bool) {
 	}
 	if !await(time.Minute, func() bool {
 		p := w.leader()
-		return p != nil && !p.occasion("").OldCommands
+		return p != nil && !w.occasion(p, "").OldCommands
 	}) {
 		w.violate("liveness", "healed, and the cluster does not use the newest commands")
 	}
@@ -104,7 +104,7 @@ func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Du
 	op.Node, op.Call, op.Began = p.name, w.lived(), w.history.Tick()
 	r := wire.Encode(op, timeout)
 	r.Token = token
-	asked, on := w.now(), p.occasion(token)
+	asked, on := w.now(), w.occasion(p, token)
 	a := w.send(p, r)
 	w.judgeAge(p, asked, a)
 	op.Return, op.Ended = w.lived(), w.history.Tick()

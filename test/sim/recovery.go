@@ -2,13 +2,15 @@ package sim
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
-// maxRecoveries of a run: each burns ten million keys, like a restore.
+// maxRecoveries of a run: each burns a margin, like a restore.
 const maxRecoveries = 2
 
 // lostMajority: a majority is lost for good, and an admin goes on with the newest survivor,
@@ -51,6 +53,7 @@ var lostMajority = &fault{
 			return
 		}
 		n.struck = true
+		n.w.resumeKeyspaces(n.w.up(survivor))
 		n.w.counts.fault("a key space is lost and created again", opened && late.open(n.w.up(survivor), space))
 		for _, m := range members {
 			if m != survivor {
@@ -58,6 +61,38 @@ var lostMajority = &fault{
 			}
 		}
 	},
+}
+
+// resumeKeyspaces confirms that no key space is missing, and resumes the suspended ones with empty lists, because
+// the margin must cover the few keys that their users take. The printer nearly uses up its key spaces, so it
+// resumes them itself.
+func (w *world) resumeKeyspaces(p *process) {
+	if p == nil {
+		return
+	}
+	w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/cluster/confirm-keyspaces", Timeout: patience})
+
+	var list struct{ Keyspaces []suspendable }
+	w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces?all=true", Timeout: patience}).Decode(&list)
+	for _, space := range list.Keyspaces {
+		if space.Suspension != "" && !printerSpace.MatchString(space.Name) {
+			w.counts.fault("a key space is resumed", w.resume(p, space))
+		}
+	}
+}
+
+// suspendable is what a resume needs of a key space.
+type suspendable struct{ Name, Suspension string }
+
+// resume reports whether it has ended a suspension.
+func (w *world) resume(p *process, space suspendable) bool {
+	request := wire.Request{
+		Method:  http.MethodPatch,
+		Path:    "/v1/keyspaces/" + space.Name,
+		Body:    wire.Object("resume", space.Suspension),
+		Timeout: patience,
+	}
+	return w.send(p, request).Status == http.StatusOK
 }
 
 // apart cuts all links between two groups for a while, which ends with what comes next.

@@ -2,11 +2,15 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
@@ -67,7 +71,31 @@ func (v *printer) work(p *process) {
 			Timeout: patience,
 		})
 	}
+	if op.Code == "keyspace_suspended" {
+		v.resume(p, op.Keyspace)
+	}
 	v.print(op.GotKeys)
+}
+
+// printerSpace matches the names of the key spaces that work creates.
+var printerSpace = regexp.MustCompile(`^p\d+$`)
+
+// resume gives the cluster the vouchers that were printed, and ends the suspension of their key space.
+func (v *printer) resume(p *process, name string) {
+	var space suspendable
+	v.w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + name, Timeout: patience}).Decode(&space)
+	if space.Suspension == "" {
+		return
+	}
+
+	// The vouchers of other key spaces merely count as invalid.
+	for part := range slices.Chunk(slices.Sorted(maps.Keys(v.printed)), fsm.MaxExclude) {
+		body := wire.Object("keyspace", name, "keys", part, "in_use", true)
+		if v.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keys/exclude", Body: body, Timeout: patience}).Status != http.StatusOK {
+			return
+		}
+	}
+	v.w.counts.fault("a key space is resumed with its keys", v.w.resume(p, space))
 }
 
 // open creates a key space unless it exists, and prints some vouchers. It reports whether it was new.

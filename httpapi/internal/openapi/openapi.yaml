@@ -77,7 +77,7 @@ paths:
 
         A retry with the same `Idempotency-Key` is refused once any of its keys was returned (`keys_returned`), or all of its codes are revoked (`code_revoked`).
       parameters: [Idempotency-Key, PreferBuffered]
-      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, keyspace_retired, keys_returned, code_revoked, idempotency_mismatch, too_many_records]
+      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, keyspace_retired, keyspace_suspended, keys_returned, code_revoked, idempotency_mismatch, too_many_records]
       requestBody:
         content:
           application/json: {schema: TakeKeys, example: {count: 2}}
@@ -332,7 +332,7 @@ paths:
         a majority of the nodes has stored the link.
       parameters: [Idempotency-Key]
       x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, keyspace_redeemable, keyspace_standalone, key_not_taken, key_bound, invalid_receipt, receipt_required, too_many_links, not_in_keyspace,
-        keyspace_not_found, keyspace_exhausted, keyspace_retired, idempotency_mismatch, too_many_records]
+        keyspace_not_found, keyspace_exhausted, keyspace_retired, keyspace_suspended, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -863,7 +863,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Change the settings of a key space
       parameters: [KeyspaceName, Idempotency-Key]
-      x-codes: [keyspace_not_found, invalid_keyspace, keyspace_in_use, idempotency_mismatch, too_many_records]
+      x-codes: [keyspace_not_found, invalid_keyspace, keyspace_in_use, keyspace_suspended, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -1078,6 +1078,22 @@ paths:
           description: The clock is set. If there is a `next_cursor`, repeat the request with it as `cursor` to correct the remaining rows.
           content:
             application/json: {schema: ClockSet, example: {changed: 3, next_cursor: null}}
+  /v1/cluster/confirm-keyspaces:
+    post:
+      tags: [key spaces]
+      operationId: confirmKeyspaces
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Confirm that no key space is missing
+      description: |
+        A disaster may have lost a whole key space. So until this request, a new key space of under ten billion keys starts suspended. The request
+        ends no suspension. Send it once after each disaster, and never from a set-up script.
+      parameters: [Idempotency-Key]
+      x-codes: [idempotency_mismatch, too_many_records]
+      responses:
+        '200':
+          description: New key spaces no longer start suspended.
+          content:
+            application/json: {schema: KeyspacesConfirmed, example: {was_in_doubt: true}}
   /v1/cluster/retention:
     get:
       tags: [cluster]
@@ -1475,7 +1491,7 @@ paths:
         `GET /rest/v3/short-urls/shorten?apiKey=TOKEN&longUrl=URL` does the same. With `format=txt`, it returns only the short URL. The token
         is then in the logs of every proxy on the way.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_retired, keyspace_redeemable, keyspace_standalone,
+      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_retired, keyspace_suspended, keyspace_redeemable, keyspace_standalone,
         idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -2062,11 +2078,11 @@ components:
       name: floor
       in: query
       description: |
-        A floor is a position (the number of a key in its key space) below which kgs never issues keys. It is required for a backup of another
-        cluster, and for a backup that includes log entries which this cluster has lost.
+        A floor is a position (the number of a key in its key space) below which kgs never issues keys. It is only needed if over a billion
+        keys were used after the backup.
 
-        `NAME=NUMBER` applies to one key space. A plain number applies to all other key spaces, and must leave keys in each of them. `auto`
-        instead of a plain number assumes that at most a billion keys were issued after the backup, or a tenth of a smaller key space.
+        `NAME=NUMBER` applies to one key space. A plain number applies to all other key spaces, and must leave keys in each of them. Any floor,
+        or `auto`, declares that writes were lost, so that even the restore of the cluster's own backup is a `disaster`.
         In a key space that has grown, the positions of longer keys follow the positions of shorter keys. The cluster raises the floor by the
         positions that new leaders may have skipped.
       schema: {type: array, items: {type: string, pattern: '^(auto|([A-Za-z0-9_-]+=)?[0-9]+)$'}}
@@ -2370,6 +2386,7 @@ components:
         keys: {type: array, items: {type: string}, minItems: 1, maxItems: 10000}
         revoke_issued: {type: boolean, description: 'Revoke the keys that are issued codes, instead of leaving them alone. That cannot be undone.'}
         dry_run: {type: boolean, description: 'Answer as usual, but exclude and revoke nothing.'}
+        in_use: {type: boolean, description: 'The keys are those in use after a disaster. They may be longer than the current keys. Those that kgs can never issue again count as `known`, and `maybe_issued` is empty.'}
     Exclusion:
       type: object
       description: '`new`, `known` and `invalid` add up to the number of keys in the request.'
@@ -3054,6 +3071,12 @@ components:
         retired: &retired {type: boolean, description: 'Whether the key space issues no keys, and is only listed with `all=true`. Its links and codes keep working. `default`, and a key space that a domain uses, cannot be retired.'}
         accept_lost_redemptions: {type: boolean, description: 'True lets a key space with `redemptions_lost` redeem again. Codes whose redemptions were lost can then be redeemed a second time.'}
         floor: {type: integer, format: int64, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
+        resume: {type: string, description: 'Ends the suspension with this id. Read `suspension` first, then exclude all keys in use with `in_use`, and only then resume. After a further disaster, the error is `keyspace_suspended`.'}
+    KeyspacesConfirmed:
+      type: object
+      required: [was_in_doubt]
+      properties:
+        was_in_doubt: {type: boolean, description: False if there was nothing to confirm.}
     Keyspace:
       type: object
       description: 'A key space. The counts are numbers of keys. `issued`, `left`, `returned`, `lost`, `burned`, `excluded`, `blocked` and `aliases` add up to `size`.'
@@ -3072,6 +3095,7 @@ components:
         standalone: *standalone
         no_leading_zero: *noLeadingZero
         retired: *retired
+        suspension: {type: string, description: 'Set while the key space issues no keys after a disaster. It is the id for `resume`.'}
         note: {type: string, description: 'Which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only in the response to a creation.'}
         examples: {type: array, items: {type: string}, description: 'A few keys of this form, which are not issued. Only in the response to a dry run.'}
         exists: {type: boolean, description: Whether the key space exists already. Only in the response to a dry run.}
@@ -3245,6 +3269,7 @@ components:
         index: {type: integer, format: int64}
         backup: {$ref: '#/components/schemas/Backup'}
         adopted: {type: boolean, description: Whether the backup is from another cluster.}
+        disaster: {type: boolean, description: 'Whether writes may be lost, so that key spaces of under ten billion keys are suspended.'}
         links: {type: integer, format: int64}
         links_lost: {type: integer, format: int64, description: The number of links that existed before and are not in the backup.}
         keyspaces: {type: array, items: RestoredKeyspace}

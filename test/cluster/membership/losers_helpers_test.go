@@ -69,7 +69,9 @@ func startShop(t *testing.T) *harness.Cluster {
 func recoverInHaste(t *testing.T, c *harness.Cluster, serve func(loser *cluster.Node)) (winner *cluster.Node) {
 	stopAll(c)
 	harness.Recover(t, c.Config("n3"))
-	serve(c.Run("n3"))
+	loser := c.Run("n3")
+	harness.MustResumeAll(t, loser)
+	serve(loser)
 	time.Sleep(3 * time.Second)
 	c.Stop("n3")
 

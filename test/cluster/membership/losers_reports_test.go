@@ -24,6 +24,7 @@ func TestEachLoserAddsTheKeysThatItKnowsOf(t *testing.T) {
 		}
 
 		leader := c.TransferTo(t, "n4")
+		harness.MustResumeAll(t, leader)
 		known, _ := harness.MustTakeOf(t, leader, "orders", 5)
 		c.WaitEqual(t)
 		c.Stop("n3")
@@ -130,6 +131,7 @@ func TestALoserPassesOnWhatOthersHaveReportedToIt(t *testing.T) {
 		}
 
 		first := c.Run("n1")
+		harness.MustResumeAll(t, first)
 		harness.MustCreateKeyspace(t, first, millionKeys("promo", "p-"))
 		keys, _ := harness.MustTakeOf(t, first, "promo", 5)
 		c.Stop("n1")

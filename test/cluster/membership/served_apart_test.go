@@ -1,9 +1,10 @@
 package membership
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
@@ -81,19 +82,60 @@ func TestP1_AnOldCopyReportsItsKeys(t *testing.T) {
 	})
 }
 
-// A report lists no exclusions, so those of the copy are lost.
-func TestAnOldCopyAdvisesToRepeatExclusions(t *testing.T) {
+func TestP1_AnOldCopyReportsItsExclusions(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		openShop(t, c)
-		old := serveFromAnOldCopy(t, c, func(apart *cluster.Node) { harness.MustTakeOf(t, apart, "orders", 1) })
+		excluded := map[string][]string{fsm.DefaultKeyspace: {"abc123"}, "flyers": {"f-123456"}}
+		for number := range fsm.MaxExclude + 1 {
+			excluded["orders"] = append(excluded["orders"], fmt.Sprint("o-", 500_000+number))
+		}
+		exclude := func(n *cluster.Node, space string, o cluster.ExcludeOptions) (added uint64) {
+			for part := range slices.Chunk(excluded[space], fsm.MaxExclude) {
+				report, outcome := n.ExcludeKeys(harness.Patient(t), space, part, o, nil)
+				check.NoError(t, outcome.Err)
+				added += report.Added
+			}
+			return added
+		}
+		old := serveFromAnOldCopy(t, c, func(apart *cluster.Node) {
+			harness.MustCreateKeyspace(t, apart, millionKeys("flyers", "f-"))
+			for space := range excluded {
+				exclude(apart, space, cluster.ExcludeOptions{})
+			}
+		})
 
 		log := logOfRejoin(t, c, old)
 
-		check.Contains(t, log, "kgs keys exclude while it ran without the cluster, repeat that command")
-		check.Equal(t, strings.Count(log, "can issue keys"), 0)
+		check.Contains(t, log, "it has no such key space; if you create one, repeat them")
+		for _, space := range []string{fsm.DefaultKeyspace, "orders"} {
+			check.Equal(t, exclude(c.Node("n2"), space, cluster.ExcludeOptions{DryRun: true, InUse: true}), 0)
+		}
 	})
+}
+
+// A job has returned its keys to the cluster, and gets them once more from the old copy.
+func TestP1_AnOldCopyReportsTheKeysThatItHasReplayed(t *testing.T) {
+	t.Parallel()
+	for _, replays := range []bool{true, false} {
+		check.Bubble(t, func(t *testing.T) {
+			c := harness.Start(t, 1, nil)
+			openShop(t, c)
+			job := cluster.TakeRequest{Keyspace: "orders", Count: 100, Idempotency: harness.Idem("nightly")}
+			taken := check.Must(c.Node("n1").TakeKeys(harness.Patient(t), job))
+			old := serveFromAnOldCopy(t, c, func(apart *cluster.Node) {
+				if replays {
+					check.DeepEqual(t, harness.List(check.Must(apart.TakeKeys(harness.Patient(t), job))), harness.List(taken))
+				}
+			})
+			check.NoError(t, c.Node("n2").ReturnKeys(harness.Patient(t), "", taken.Receipt, harness.List(taken), nil).Err)
+
+			rejoinAsUsual(t, c, old)
+
+			check.Equal(t, statsOf(t, c.Node("n2"), "orders").Returned == 0, replays)
+		})
+	}
 }
 
 // The old copies issue more keys than the recovery of the intact node burns.
@@ -210,6 +252,7 @@ func TestP1_ARestoredClusterReportsToItsOriginal(t *testing.T) {
 		n := c.RunWith(alone)
 		c.WaitNewestCommands(t)
 		check.Must(harness.Restore(harness.Patient(t), n, file, cluster.RestoreRequest{Floors: cluster.Floors{Auto: true}}))
+		harness.MustResumeAll(t, n)
 		keys, _ := harness.MustTakeOf(t, n, "orders", 10)
 
 		c.Restart("n2")

@@ -33,6 +33,7 @@ func TestACopyOfAHealthyMemberBurnsNothing(t *testing.T) {
 		harness.Recover(t, onDir(c, "n3", dir))
 
 		drill, _, _ := onAnotherHost(t, c, "n3", dir)
+		harness.MustResumeAll(t, drill)
 		harness.MustTakeOf(t, drill, "orders", 5)
 		check.NoError(t, drill.Close())
 

@@ -57,6 +57,7 @@ func TestP11_ARepairGivesNoCodeToAnotherBatch(t *testing.T) {
 			check.Equal(t, check.Must(n.VerifyCode(harness.Patient(t), "gifts", code)).UsesLeft, uses)
 		}
 		c.CheckLinks(t, map[string]string{link: "http://example.com/"})
+		harness.MustResumeAll(t, n)
 		check.NotEqual(t, issue("newsletter", 500), damaged) // a retry gets a new batch
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -289,14 +288,10 @@ func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader, follower := c.WaitLeader(), c.Followers(c.WaitLeader())[0]
 		c.WaitNewestCommands(t)
-		if _, err := harness.Restore(harness.Patient(t), c.Node(follower), file, cluster.RestoreRequest{}); !errors.Is(err, fsm.ErrRestoreRefused) ||
-			!strings.Contains(err.Error(), "floor") {
-			t.Errorf(`without a floor: got %v, want ErrRestoreRefused with "floor"`, err)
-		}
-		request := cluster.RestoreRequest{Floors: cluster.Floors{Others: 30_000_000}, IdempotencyKey: "once"}
+		request := cluster.RestoreRequest{Floors: cluster.Floors{Others: 3_000_000_000}, IdempotencyKey: "once"}
 		done, err := harness.Restore(harness.Patient(t), c.Node(follower), file, request)
-		if err != nil || !done.Restored.Adopted || done.Restored.Keyspaces[0].HighWaterMark != 30_000_000 {
-			t.Fatalf("with a floor: got %v, %v; want Adopted = true, Keyspaces[0].HighWaterMark = 30_000_000 and no error",
+		if err != nil || !done.Restored.Adopted || done.Restored.Keyspaces[0].HighWaterMark != 3_000_000_000 {
+			t.Fatalf("with a floor: got %v, %v; want Adopted = true, Keyspaces[0].HighWaterMark = 3_000_000_000 and no error",
 				done.Restored, err)
 		}
 		for _, id := range c.Up() { // takes keys in every way, now with the old cluster's permutation

@@ -48,7 +48,6 @@ func TestTheLoserOfASplitBrainReportsItsKeys(t *testing.T) {
 	for _, want := range []string{"a recovery has split", "Keys burned on the other side", `of "apart" as soon as it has such keys`} {
 		check.Contains(t, last, want)
 	}
-	check.Contains(t, last, "kgs keys exclude, repeat that command")
 	t.Log(last)
 	proc.Until(t, 30*time.Second, func() (bool, string) {
 		log := winner.Output.String()

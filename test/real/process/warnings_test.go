@@ -285,6 +285,11 @@ func (w warnedCluster) majorityIsLost() {
 	suspended := w.sees("KgsRedemptionsLost", "gifts")
 	paused := w.sees("KgsWebhookPaused", "")
 
+	for _, name := range []string{"pins", "tans"} {
+		resume := w.sees("KgsKeyspaceSuspended", name).Command
+		w.pastes(client.Warning{Command: "echo 123456 >FILE && " + resume})
+	}
+
 	w.pastes(suspended)
 	w.sees("KgsRedemptionsLost", "gifts") // the command only explains the steps
 	w.pastes(client.Warning{Command: "kgs keyspace update gifts --accept-lost-redemptions"})

@@ -67,6 +67,8 @@ type admin struct {
 	shelf    map[*machine][]*disk // copies of their disks
 	ids      int                  // used so far
 	addrs    int
+
+	isWithinMargin bool // the coming disaster loses fewer of the shop's keys than the margin covers
 }
 
 // over is the panic with which the admin leaves a run that cannot go on.
@@ -105,6 +107,7 @@ var mistakes = []mistake{
 	{"a lost cluster", 1, (*admin).lostCluster},
 	{"a needless rejoin", 3, (*admin).needlessRejoin},
 	{"the set-up runs again on empty disks", 1, (*admin).setUpAgain},
+	{"an absent survivor", 3, (*admin).absentSurvivor},
 }
 
 const (

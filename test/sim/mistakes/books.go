@@ -21,6 +21,10 @@ type books struct {
 	links    map[string]link // by key
 	vouchers []voucher       // in the order of their issue
 	contest  *contest        // nil unless two recoveries run
+
+	// pool has the order numbers that the shop has taken, and not used yet. They enter keys when they are used,
+	// because kgs may issue them again if the shop drops them before an export. A clone has no pool.
+	pool []string
 }
 
 type link struct {
@@ -45,6 +49,7 @@ func (b *books) clone() *books {
 // that history has tried to change any voucher.
 func (b *books) absorb(lost *books) (hasChangedVouchers bool) {
 	b.keys.addAll(lost.keys)
+	b.pool = append(b.pool, lost.pool...)
 
 	for _, theirs := range lost.vouchers {
 		var own voucher
@@ -140,6 +145,12 @@ func (w *world) goBackTo(earlier *books) (since *books) {
 func (a *admin) giveUpHistory(lost *books) {
 	time.Sleep(requestTimeout) // for the answers that were on their way to a client
 	a.locked(func() {
+		// The two pools may have the same keys, like the two histories.
+		for _, b := range []*books{a.books, lost} {
+			b.keys.add("the shop's pool", b.pool...)
+			b.pool = nil
+		}
+
 		hasChangedVouchers := a.books.absorb(lost)
 		a.costs.mayBurn = true
 		a.costs.maySuspend = a.costs.maySuspend || hasChangedVouchers

@@ -15,6 +15,9 @@ type costs struct {
 	mayBurn    bool
 	maySuspend bool
 
+	// A disaster suspends the shop's key spaces, until the admin has followed the printed steps.
+	areStepsDue bool
+
 	// doubts counts the rejoins of directories that have served nothing apart, but that kgs may be unable
 	// to tell from one that has. Each may burn the buffer that its state shows as leased.
 	doubts uint64
@@ -23,6 +26,7 @@ type costs struct {
 func (c *costs) allowAll() {
 	c.mayBurn = true
 	c.maySuspend = true
+	c.areStepsDue = true
 }
 
 // audit judges a cluster that is whole again, and reopens the shop. Afterwards, any member may be the
@@ -38,11 +42,15 @@ func (a *admin) audit() {
 // judgeCosts demands that kgs has done no needless harm.
 func (a *admin) judgeCosts() (isSuspended bool) {
 	burned := map[string]uint64{}
+	var issuesNoKeys string
 	a.ask(a.members, func(ctx context.Context, node *cluster.Node) error {
 		spaces, err := node.Keyspaces(ctx, cluster.Linearizable)
 		for _, space := range spaces {
 			burned[space.Name] = space.Burned
 			isSuspended = isSuspended || space.Codes.GetRedemptionsLost()
+			if space.Suspension != 0 {
+				issuesNoKeys = space.Name
+			}
 		}
 		return err
 	})
@@ -53,11 +61,15 @@ func (a *admin) judgeCosts() (isSuspended bool) {
 			a.fail("needless harm", "no key was lost, but %s has %d burned keys instead of %d", name, burned[name], before)
 		}
 	}
+	if issuesNoKeys != "" {
+		a.fail("needless harm", "there was no disaster since the last resume, but %s issues no keys", issuesNoKeys)
+	}
 	if isSuspended && !a.costs.maySuspend {
 		a.fail("needless harm", "no redemption or revocation was lost, but %s is suspended", giftSpace)
 	}
 
 	a.costs = costs{burned: burned}
+	a.isWithinMargin = false
 	return isSuspended
 }
 

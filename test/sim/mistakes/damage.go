@@ -46,19 +46,16 @@ func (a *admin) crashAndRepair(m *machine, flushed uint64) {
 	}
 	large := a.tradeHeavily(a.members...)
 	a.catchUp()
-	floors := a.floorOfOrders()
 
 	a.kill(a.members...)
 	a.keepOnly(m)
 	a.forgive(m.disk)
 	isLost := a.damageLog(m, from, flushed)
 	a.locked(func() { a.books.forgive(isLost) })
-	if !slices.ContainsFunc(large, isLost) {
-		floors = cluster.Floors{}
-	}
+	a.isWithinMargin = !slices.ContainsFunc(large, isLost)
 
 	// A repair may also lose later batches, but must say so.
-	announced := a.repair(m, floors).Lost
+	announced := a.repair(m, cluster.Floors{}).Lost
 	a.locked(func() {
 		for i, v := range a.books.vouchers {
 			a.books.vouchers[i].mayBeLost = v.mayBeLost || strings.Contains(announced, fmt.Sprintf("%q", v.label))
@@ -103,9 +100,4 @@ func (a *admin) raiseFloor() {
 		}
 		return err
 	})
-}
-
-// floorOfOrders returns the floors that cover all order numbers so far.
-func (a *admin) floorOfOrders() cluster.Floors {
-	return cluster.Floors{Auto: true, Named: []*pb.Floor{{Keyspace: orderSpace, Position: a.statsOf(orderSpace).Generated}}}
 }

@@ -11,7 +11,8 @@
 // A recovery or a rejoin may be interrupted, and is then repeated (interruptions.go).
 //
 // In between, a shop sends random requests for keys, links and vouchers to two key spaces of six digits
-// (shop.go). At the end, it takes all keys that they have left.
+// (shop.go). It keeps a pool, and sometimes takes far more keys than a margin covers. After each disaster, the admin
+// follows the printed steps, and gives no floor (disasters.go). At the end, it takes all keys that they have left.
 //
 // The judge (judge.go) knows what the cluster owes each machine, and what the clients were told (books.go). It demands:
 //

@@ -85,11 +85,16 @@ func (s keySet) addAll(other keySet) {
 	}
 }
 
-// orderNumbers returns the keys of the shop's key space of orders.
-func (s keySet) orderNumbers() (keys []string) {
-	for i, word := range s.shop[:shopKeys/64] {
+// ofShop returns the keys of one of the shop's key spaces.
+func (s keySet) ofShop(space string) (keys []string) {
+	prefix, words := orderPrefix, s.shop[:shopKeys/64]
+	if space == giftSpace {
+		prefix, words = giftPrefix, s.shop[shopKeys/64:]
+	}
+
+	for i, word := range words {
 		for ; word != 0; word &= word - 1 {
-			keys = append(keys, fmt.Sprintf("%s%0*d", orderPrefix, shopDigits, 64*i+bits.TrailingZeros64(word)))
+			keys = append(keys, fmt.Sprintf("%s%0*d", prefix, shopDigits, 64*i+bits.TrailingZeros64(word)))
 		}
 	}
 	return keys

@@ -29,6 +29,11 @@ func (a *admin) awaitWhole() {
 	a.noteVoters()
 	a.judgeMajority()
 	a.judgeLinks()
+
+	if a.costs.areStepsDue {
+		a.costs.areStepsDue = false
+		a.followDisasterSteps()
+	}
 }
 
 // whole returns what is missing.

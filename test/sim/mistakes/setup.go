@@ -34,7 +34,7 @@ func (a *admin) setUpAgain() {
 	a.lull.Store(true)
 	time.Sleep(requestTimeout) // for the requests in flight
 	a.check()
-	a.restore(a.pick(a.members), backup, cluster.Floors{Auto: true})
+	a.restore(a.pick(a.members), backup)
 
 	a.locked(func() {
 		for _, m := range a.members {

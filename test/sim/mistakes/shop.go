@@ -22,13 +22,15 @@ const (
 
 	shopDigits = 6 // no key space can be smaller
 	shopKeys   = 1_000_000
-	// margin is how many lost keys of such a key space a recovery covers without a floor.
+	// margin is how many lost keys of such a key space a disaster burns.
 	margin = shopKeys / 10
 
 	// maxRequests is the most that one call of trade sends.
 	maxRequests = 24
 	// maxTake is the most keys of one request.
 	maxTake = fsm.MaxTake
+	// poolKeys is the size of the shop's pool.
+	poolKeys = 8
 )
 
 func (a *admin) openShop() {
@@ -56,6 +58,7 @@ func shopSpace(name, prefix string) *pb.CreateKeyspace {
 var shopRequests = []func(call){
 	call.takeOrderNumbers,
 	call.takeOrderNumbers,
+	call.usePool,
 	call.createLink,
 	call.issueBatch,
 	call.issueBatch,
@@ -117,6 +120,22 @@ func (c call) takeOrderNumbers() {
 	c.answered(err, func(*books) { c.issued(c.machine, c.node, listOf(keys)...) })
 	if err == nil && wantsLink {
 		c.link(&pb.CreateLink{TakenKey: listOf(keys)[0], Receipt: keys.Receipt})
+	}
+}
+
+// usePool uses an order number from the shop's pool, or refills the pool. The pool outlasts a disaster.
+func (c call) usePool() {
+	var isEmpty bool
+	c.answered(nil, func(b *books) {
+		if isEmpty = len(b.pool) == 0; !isEmpty {
+			c.book(c.machine, b.pool[0])
+			b.pool = b.pool[1:]
+		}
+	})
+
+	if isEmpty {
+		keys, err := c.node.TakeKeys(c.ctx, cluster.TakeRequest{Keyspace: orderSpace, Count: poolKeys})
+		c.answered(err, func(b *books) { b.pool = listOf(keys) })
 	}
 }
 
@@ -185,6 +204,13 @@ func (a *admin) tradeHeavily(machines ...*machine) (large []uint64) {
 		return nil
 	}
 
+	large = a.takeManyOrderNumbers(machines...)
+	a.trade(machines...)
+	return large
+}
+
+// takeManyOrderNumbers takes more keys than the margin covers. It returns the log indexes of its requests.
+func (a *admin) takeManyOrderNumbers(machines ...*machine) (large []uint64) {
 	count := margin + a.random.IntN(3*margin)
 	a.note("the shop takes %d keys", count)
 	for ; count > 0; count -= maxTake {
@@ -192,7 +218,6 @@ func (a *admin) tradeHeavily(machines ...*machine) (large []uint64) {
 			large = append(large, index)
 		}
 	}
-	a.trade(machines...)
 	return large
 }
 
@@ -231,6 +256,8 @@ func (a *admin) takeAllKeys() {
 			a.fail("progress", "%s has %d keys left, and issues none", space, stats.Left)
 		}
 	}
+
+	a.locked(func() { a.book(a.members[0], a.books.pool...) })
 }
 
 func (a *admin) statsOf(space string) (stats cluster.KeyspaceStats) {

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 func TestOnlyPlannedTransfersDoNotJump(t *testing.T) {
@@ -85,6 +86,7 @@ func TestLostElections(t *testing.T) {
 		if margin := done.Restored.Keyspaces[0].Margin; margin != 1e9/20+1e9/10 {
 			t.Errorf("the restore has a margin of %d keys, want %v", margin, 1e9/20+1e9/10)
 		}
+		harness.MustResume(t, h.leader(), fsm.DefaultKeyspace)
 		h.take("", 1, false)
 		if h.row(fsm.DefaultKeyspace).Skipped == 0 {
 			t.Error("a second cluster with this backup would issue the same keys")

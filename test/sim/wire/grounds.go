@@ -9,6 +9,7 @@ import (
 // Occasion is how a request was sent.
 type Occasion struct {
 	Token       bool
+	Recovered   bool // a recovery has suspended the small key spaces
 	OldCommands bool // a new cluster uses them until a leader has reached all members
 }
 
@@ -40,6 +41,7 @@ func grounds(op oracle.Op, on Occasion) (codes []string) {
 	allow(op.Idempotency != "", "idempotency_mismatch")
 	allow(op.Idempotency != "" && op.Kind == oracle.Take, "keys_returned", "code_revoked") // see oracle.Idempotent
 	allow(op.Keyspace != "", "keyspace_not_found")
+	allow(op.Keyspace != "" && on.Recovered, "keyspace_suspended")
 	allow(op.Kind == oracle.Create && op.Standalone, "keyspace_standalone")
 	allow(op.Key != "", "link_not_found")
 	allow(op.Alias != "", "alias_taken")

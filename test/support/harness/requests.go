@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -199,4 +200,34 @@ func MustCreateMany(t testing.TB, n *cluster.Node, count int) {
 	for range count {
 		MustCreate(t, n, LinkTo("http://example.com/"))
 	}
+}
+
+// MustResume ends the suspension of a key space after a disaster, as 'kgs keys exclude --resume' does. Without
+// keys in use, only the margin keeps keys from repeating.
+func MustResume(t testing.TB, n *cluster.Node, space string, inUse ...string) {
+	t.Helper()
+	stats, err := n.Keyspace(Patient(t), cluster.Linearizable, space)
+	check.NoError(t, err)
+
+	for part := range slices.Chunk(inUse, fsm.MaxExclude) {
+		_, outcome := n.ExcludeKeys(Patient(t), space, part, cluster.ExcludeOptions{InUse: true}, nil)
+		check.NoError(t, outcome.Err)
+	}
+	_, err = n.UpdateKeyspace(Patient(t), &pb.UpdateKeyspace{Keyspace: space, Resume: stats.Suspension}, nil)
+	check.NoError(t, err)
+}
+
+// MustResumeAll resumes every suspended key space without keys in use, and confirms that none is missing.
+func MustResumeAll(t testing.TB, n *cluster.Node) {
+	t.Helper()
+	spaces, err := n.Keyspaces(Patient(t), cluster.Linearizable)
+	check.NoError(t, err)
+
+	for _, space := range spaces {
+		if space.Suspension != 0 {
+			MustResume(t, n, space.Name)
+		}
+	}
+	_, outcome := n.ConfirmKeyspaces(Patient(t), nil)
+	check.NoError(t, outcome.Err)
 }

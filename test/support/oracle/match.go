@@ -30,6 +30,9 @@ func signature(c *pb.Command) string {
 	case *pb.Command_RestoreBackup:
 		o.Kind = Restore
 	case *pb.Command_ExcludeKeys:
+		if op.ExcludeKeys.InUse {
+			return "" // the history has no key space that is resumed with a list
+		}
 		o.Kind = Exclude
 		o.Keyspace = op.ExcludeKeys.Keyspace
 		o.Keys = op.ExcludeKeys.Keys

@@ -91,14 +91,37 @@ var lostEntries = []bug{
 		run:     "TestP1_AnOldCopyReportsItsKeys",
 		profile: sim.Mistakes,
 	},
+	// A disaster suspends the small key spaces.
+	{
+		name:    "disaster-suspends-nothing",
+		words:   "a small key space goes on issuing keys after a disaster",
+		edits:   []edit{{"fsm/internal/core/disaster/disaster.go", "isLast && IsSmall(row) {", "isLast && false {"}},
+		pkg:     "./fsm",
+		run:     "TestP1_ASuspendedKeySpaceIssuesNoKeys",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "keys-in-use-ignored",
+		words:   "a resume excludes none of the keys in use",
+		edits:   []edit{{"fsm/internal/core/keytable/suspension.go", "	if pos >= tr.row.HighWaterMark {\n		return false", "	if pos >= tr.row.HighWaterMark {\n		return true"}},
+		pkg:     "./fsm",
+		run:     "TestP1_TheKeysInUseAreNeverIssued",
+		profile: sim.Mistakes,
+	},
+	{
+		name:  "stale-resume",
+		words: "a resume that began before a disaster ends its suspension",
+		edits: []edit{{"fsm/internal/core/keytable/suspension.go", "current != 0 && current != id {", "current != 0 && false {"}},
+		pkg:   "./fsm",
+		run:   "TestP1_OnlyAResumeThatBeganAfterTheDisasterEndsIt",
+	},
 	// A burn covers all that lost leases have passed over.
 	{
-		name:    "burn-spreads-exclusions",
-		words:   "a burn assumes that excluded keys are spread evenly",
-		edits:   []edit{{"fsm/internal/core/burn/exclusions.go", "	if x == nil || run.Len() == 0 {\n", "	if true {\n"}},
-		pkg:     "./fsm",
-		run:     "TestP1_BurnsCoverAdjacentExclusions",
-		profile: sim.Mistakes,
+		name:  "burn-spreads-exclusions",
+		words: "a burn assumes that excluded keys are spread evenly",
+		edits: []edit{{"fsm/internal/core/burn/exclusions.go", "	if x == nil || run.Len() == 0 {\n", "	if true {\n"}},
+		pkg:   "./fsm",
+		run:   "TestP1_BurnsCoverAdjacentExclusions",
 	},
 	{
 		name:  "margin-ignores-words",

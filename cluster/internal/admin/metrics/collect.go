@@ -68,6 +68,7 @@ var (
 	keyLength    = describe("keyspace_length", prometheus.GaugeValue, "Length of new keys, without prefix and check character.", "keyspace")
 	keysGrow     = describe("keyspace_grows", prometheus.GaugeValue, "1 if the key space continues with longer keys when it runs out.", "keyspace")
 	keysRetired  = describe("keyspace_retired", prometheus.GaugeValue, "1 if the key space is retired. It then lacks kgs_keys_free_ratio, kgs_keys_exhaustion_seconds and kgs_buffer_target_keys, so that no alert asks for more keys.", "keyspace")
+	suspended    = describe("keyspace_suspended", prometheus.GaugeValue, "1 while the key space issues no keys after a disaster, until an admin supplies the keys in use.", "keyspace")
 
 	codesIssued     = describe("codes_issued", prometheus.GaugeValue, "Codes that a redeemable key space has issued.", "keyspace")
 	codesRedeemed   = describe("codes_redeemed", prometheus.GaugeValue, "Codes without a use left.", "keyspace")
@@ -80,7 +81,7 @@ var (
 func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
 	sendDescs(ch, keysSize, keysIssued, keysLeft, keysBurned, keysExcluded, keysBlocked, keysAliases, keysFree, exhaustion)
 	sendDescs(ch, keysReturned, returnedWait)
-	sendDescs(ch, keysUnused, keysUsed, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, keyLength, keysGrow, keysRetired)
+	sendDescs(ch, keysUnused, keysUsed, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, keyLength, keysGrow, keysRetired, suspended)
 	sendDescs(ch, codesIssued, codesRedeemed, codesRevoked, redemptions, redemptionsLost)
 }
 
@@ -109,6 +110,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		keyLength.send(ch, float64(stats.Length), stats.Name)
 		keysGrow.send(ch, oneIf(stats.Grows), stats.Name)
 		keysRetired.send(ch, oneIf(stats.Retired), stats.Name)
+		suspended.send(ch, oneIf(stats.Suspension != 0), stats.Name)
 		if counts := stats.Codes.GetCounts(); stats.Codes != nil {
 			codesIssued.send(ch, float64(counts.GetIssued()), stats.Name)
 			codesRedeemed.send(ch, float64(counts.GetRedeemed()), stats.Name)
@@ -120,7 +122,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		// Followers export these too: a counter that fell to 0 would look like a restart.
 		bufferLeases.send(ch, float64(b.Leases), stats.Name)
 		handedOut.send(ch, float64(b.Total), stats.Name)
-		if !leading || stats.Retired {
+		if !leading || stats.Retired || stats.Suspension != 0 {
 			keysBuffered.send(ch, 0, stats.Name)
 			continue
 		}

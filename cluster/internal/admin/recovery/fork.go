@@ -7,6 +7,9 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -25,10 +28,10 @@ import (
 // make equal leases unlikely.
 //
 // A stale copy can also replay a stored answer with the keys of a shared lease, after the caller has returned
-// those keys to the cluster. The report leaves them out too.
+// those keys to the cluster. So the report includes the shared leases that may have been replayed.
 //
-// Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork and TestP1_ALoserReportsKeysFromBeforeTheRecovery
-// in test/cluster/membership.
+// Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork, TestP1_ALoserReportsKeysFromBeforeTheRecovery and
+// TestP1_AnOldCopyReportsTheKeysThatItHasReplayed in test/cluster/membership.
 
 // commonPast has the newest lease that both histories are known to share, by the id of the tier.
 type commonPast map[uint32]*pb.Used
@@ -49,6 +52,50 @@ func newCommonPast(shared []*clusterpb.LeaseRow) commonPast {
 func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	newest := p[tier.Id]
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
+}
+
+// findReplays returns a test for the shared leases whose keys the node may have handed out again after the fork.
+//
+// Only a direct lease has a stored answer, and only for fsm.IdempotencyKept. Each replay of keys passes through the
+// log. So nothing was replayed in a key space if the log since the fork has no lease of it with an idempotency key.
+func (s *Stopped) findReplays(past commonPast) func(tier *pb.Keyspace, used *pb.Used) bool {
+	var newest *pb.Used // the fork is no earlier than this lease
+	for _, lease := range past {
+		if compareAge(lease, newest) > 0 {
+			newest = lease
+		}
+	}
+
+	retried, isComplete := s.spacesWithRetries(newest.GetIndex())
+	return func(tier *pb.Keyspace, used *pb.Used) bool {
+		wasStored := used.Direct && !tier.Redeemable && used.Time+fsm.IdempotencyKept.Milliseconds() >= newest.GetTime()
+		return wasStored && (retried[tier.Name] || !isComplete)
+	}
+}
+
+// spacesWithRetries returns the key spaces of the leases with an idempotency key that follow an index in the log.
+// isComplete is false if some of those entries are truncated or unreadable.
+func (s *Stopped) spacesWithRetries(after uint64) (spaces map[string]bool, isComplete bool) {
+	last, err := s.dir.Logs.LastIndex()
+	if err != nil || last < s.dir.DB.Applied().Index {
+		return nil, false
+	}
+
+	spaces = map[string]bool{}
+	for index := after + 1; index <= last; index++ {
+		var stored raft.Log
+		var entry pb.Entry
+		if s.dir.Logs.GetLog(index, &stored) != nil || stored.Type == raft.LogCommand && proto.Unmarshal(stored.Data, &entry) != nil {
+			return nil, false
+		}
+
+		for _, cmd := range entry.Commands {
+			if lease := cmd.GetLease(); lease != nil && cmd.Idempotency != nil {
+				spaces[cmp.Or(lease.Keyspace, fsm.DefaultKeyspace)] = true
+			}
+		}
+	}
+	return spaces, true
 }
 
 // compareAge orders rows from old to new.

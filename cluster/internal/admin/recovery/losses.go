@@ -136,10 +136,8 @@ var repeatedByLeader = []pb.Code{pb.Code_GENERATED_KEY_BOUND, pb.Code_URLS_NOT_I
 func (l *losses) lines() []string {
 	lines := slices.Concat(shortened(l.batches, "batches"), shortened(l.links, "links"))
 	for _, name := range slices.Sorted(maps.Keys(l.positions)) {
-		lines = append(lines, fmt.Sprintf("the key space %q, which has used about %s keys in the readable entries: create it again with the same settings, "+
-			"and with a --floor of that number plus a tenth of all its keys, "+
-			"plus the highest floor that it had, plus one margin for each earlier recovery and each restore that needed a floor; "+
-			"then repeat its exclusions", name, humanize.Comma(int64(l.positions[name]))))
+		lines = append(lines, fmt.Sprintf("the key space %q, which has used about %s keys in the readable entries: "+
+			"create it again with the same settings, and repeat its exclusions", name, humanize.Comma(int64(l.positions[name]))))
 	}
 	if l.err != nil {
 		lines = append(lines, fmt.Sprintf("perhaps more, because the later entries cannot be tried: %v", l.err))

@@ -18,7 +18,7 @@ import (
 // Recover adds two entries to the log. The first is a configuration with only this node, which
 // lets it elect itself and commit all earlier entries. The second is a command that removes the
 // other nodes, and retires the keys that they may have issued in entries that this node does not
-// have. A crash leaves both entries or none, and the next Open records the lineage if they are there.
+// have. Unless the node is a copy, that command also suspends the small key spaces. A crash leaves both entries or none, and the next Open records the lineage if they are there.
 // An interrupted repair or copy must be repeated.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member and has
@@ -171,6 +171,7 @@ func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, er
 		AutoFloor: floors.Auto,
 		Jumps:     s.settings.Jumps,
 		ClusterId: s.copy,
+		Disaster:  s.copy == "",
 	}}}
 
 	if err := d.Replay(); err != nil {
@@ -262,5 +263,5 @@ func (s *Stopped) FloorCosts(floors fsm.Floors) []fsm.FloorCost {
 	if !s.burns(floors) {
 		return nil
 	}
-	return floors.Costs(s.latestSpaces())
+	return floors.Costs(s.latestSpaces(), s.copy == "")
 }

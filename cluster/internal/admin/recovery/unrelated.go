@@ -35,7 +35,7 @@ func isUnrelated(why *identity.Refusal, past commonPast, report *clusterpb.BurnR
 func (m Member) logUnrelated(history *Stopped) error {
 	// A leader logs once a second how many keys it has handed out, so the counts below can miss the last keys.
 	m.Dir.Log.Info("this node has reported its keys to the cluster", "burned", "none, because this node had founded "+
-		"a separate cluster; if clients got keys from it, exclude those keys with kgs keys exclude", "next", repeatExclusions)
+		"a separate cluster; if clients got keys from it, exclude those keys with kgs keys exclude")
 
 	tiers, err := history.dir.Machine.UsedKeysAfter(history.unapplied(), func(*pb.Keyspace, fsm.KeyRow) error { return nil })
 	spaces := map[string][]*pb.Keyspace{}

@@ -126,11 +126,12 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 	}
 
 	// The leader need not burn the keys too.
-	report := &clusterpb.BurnRequest{Floors: r.Floors, Keys: r.Keys, Codes: r.Codes, Leases: r.Leases}
+	report := &clusterpb.BurnRequest{Floors: r.Floors, Keys: r.Keys, Codes: r.Codes, Leases: r.Leases, Exclusions: r.Exclusions}
 	r.Floors = nil
 	r.Keys = nil
 	r.Codes = nil
 	r.Leases = nil
+	r.Exclusions = nil
 
 	response := &clusterpb.JoinResponse{}
 	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {

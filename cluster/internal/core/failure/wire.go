@@ -35,6 +35,7 @@ var wireErrors = []error{
 	21: fsm.ErrNodeBarred,
 	22: fsm.ErrKeyspaceRetired,
 	23: ErrNotInitialized,
+	24: fsm.ErrKeyspaceSuspended,
 }
 
 // Code returns the number that identifies err in an RPC, or 0 if it has none. FromCode turns it

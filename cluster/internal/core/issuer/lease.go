@@ -69,7 +69,7 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 		return false, failure.ErrNotLeader
 	}
 	// The log would refuse the lease. The buffer stays open, because Holds and WithoutKeys need it.
-	if is.cfg.Machine.IsRetired(space) {
+	if is.cfg.Machine.CheckIssuing(space) != nil {
 		return false, nil
 	}
 

@@ -3,7 +3,6 @@ package issuer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
@@ -114,14 +113,17 @@ func (is *Issuer) take(ctx context.Context, space string, count int, to recipien
 	return grants, err
 }
 
-// bufferToTakeFrom is bufferOf for a caller that wants keys. It refuses a retired key space.
+// bufferToTakeFrom is bufferOf for a caller that wants keys. It refuses a retired or suspended key space.
 func (is *Issuer) bufferToTakeFrom(space string) (*keybuf.Buffer, error) {
-	// bufferOf comes first: only a leader knows that the key space is still retired.
+	// bufferOf comes first: only a leader knows that the key space still issues no keys.
 	b, err := is.bufferOf(space)
-	if err == nil && is.cfg.Machine.IsRetired(space) {
-		return nil, fmt.Errorf("%w: %q", fsm.ErrKeyspaceRetired, space)
+	if err != nil {
+		return nil, err
 	}
-	return b, err
+	if err := is.cfg.Machine.CheckIssuing(space); err != nil {
+		return nil, err
+	}
+	return b, nil
 }
 
 // popNoWait takes keys from the buffer, or returns ErrWouldWait if it has too few.

@@ -60,11 +60,12 @@ type KeyspaceStats struct {
 	Standalone bool // as in pb.Keyspace
 	// CaseInsensitive is set if keys may be written in either case.
 	CaseInsensitive    bool
-	Restricted         bool // as in pb.Keyspace
-	RequireReceipt     bool // as in pb.Keyspace
-	WritersNeedReceipt bool // as in pb.Keyspace
-	NoLeadingZero      bool // as in keyspace.Space
-	Retired            bool // as in pb.Keyspace
+	Restricted         bool   // as in pb.Keyspace
+	RequireReceipt     bool   // as in pb.Keyspace
+	WritersNeedReceipt bool   // as in pb.Keyspace
+	NoLeadingZero      bool   // as in keyspace.Space
+	Retired            bool   // as in pb.Keyspace
+	Suspension         uint64 // as in pb.Keyspace
 	// Lengths lists the tiers, one for each key length, shortest first. All but the last are fully
 	// generated.
 	Lengths []LengthStats
@@ -124,6 +125,7 @@ func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.T
 		Standalone:         newest.Standalone,
 		NoLeadingZero:      newest.NoLeadingZero,
 		Retired:            newest.Retired,
+		Suspension:         tiers[0].Suspension,
 	}
 
 	for _, row := range tiers {

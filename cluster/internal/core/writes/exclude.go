@@ -53,6 +53,7 @@ func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
 			Term:         term,
 			RevokeIssued: op.RevokeIssued,
 			DryRun:       op.DryRun,
+			InUse:        op.InUse,
 		}},
 	}
 }

@@ -226,6 +226,7 @@ func keyUnused(answer propose.Answer, key string) bool {
 		pb.Code_TOO_MANY_RECORDS,
 		pb.Code_DOMAIN_NOT_FOUND,
 		pb.Code_KEYSPACE_RETIRED,
+		pb.Code_KEYSPACE_SUSPENDED,
 		pb.Code_URLS_NOT_INDEXED:
 		return true
 

@@ -51,7 +51,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy key
 			p.dropToken(i)
 		case link.TakenKey != "":
 			l.prepareTakenKey(p, i)
-		case l.Machine.IsRetired(link.Keyspace):
+		case l.Machine.CheckIssuing(issuer.SpaceName(link.Keyspace)) != nil:
 			// The state machine refuses it, unless it is a retry or finds an existing link.
 			p.dropToken(i)
 		case searches && policy == keyUnlessURLExists:

@@ -39,7 +39,7 @@ const (
 )
 
 // ErrStateLost means that the state and the log together are too little to continue from.
-var ErrStateLost = errors.New("this node cannot be repaired: keep its data directory, start a node with a new one, and restore a backup with `kgs snapshot restore FILE --floor auto`; the changes since that backup are lost")
+var ErrStateLost = errors.New("this node cannot be repaired: keep its data directory, start a node with a new one, and restore a backup with `kgs snapshot restore FILE`; the changes since that backup are lost")
 
 // Dir is a locked data directory on the operating system's file system, with its open state.
 type Dir struct {

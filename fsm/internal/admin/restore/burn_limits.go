@@ -1,10 +1,13 @@
 package restore
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -20,6 +23,7 @@ type plannedSpace struct {
 	backed uint64         // number of positions that are used in the backup
 	spares bool           // its skipped keys may stay unused
 	spared []keyspace.Run // the skipped positions that do stay unused
+	keeps  uint64         // if it is not 0, spared has this many of any free positions instead; see disaster.Cap
 
 	// reached is the position below which the backup's cluster may have issued keys. It is only set for a
 	// related backup (see related.go).
@@ -69,35 +73,58 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 // can grow, setBurnLimits adds the next tier.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
+	if p.result.Disaster {
+		p.suspended = disaster.Suspends(rows)
+		above = above.Widened(true)
+	}
+
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
 		row := rows[i]
 		size, known, limit := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
 		reached := size
+		var keptUnused uint64
 		if before, last := spacerow.Offset(row, rows); last {
 			var m burn.Margin
 			base := p.marginBase(row, rows)
 			reached, m = p.floors.Limit(base, rows, p.exclusions, above, p.jumps, cmdset.Of(p.now.state))
+			if p.suspended[row.Name] {
+				floorLimit := p.floors.FloorLimit(base, rows, p.exclusions, p.jumps)
+				reached, keptUnused = disaster.Cap(row, p.keysToKeep(row), reached, floorLimit)
+			}
 			limit = max(reached, known)
 			_, named := p.floors.Of(row.Name)
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
 				p.refused = p.floors.RefuseUnreachable(row, rows)
 			}
 
-			grown := limit >= size && p.growTo(row, &rows)
+			grown := limit >= size && keptUnused == 0 && p.growTo(row, &rows)
 			if !named || !grown && !p.now.uses(cmdset.FloorsBeyondGrowth) { // a floor for all key spaces may use up one of them by mistake
 				p.refused = p.floors.RefuseExhausting(row.Name, before+size)
 			}
-			if !grown && p.now.uses(cmdset.Recoveries) {
+			if !grown && keptUnused == 0 && p.now.uses(cmdset.Recoveries) {
 				burn.SpillOver(base, reached, m)
 				row.NextBurned = max(row.NextBurned, base.NextBurned)
 			}
 		}
 
 		s := p.addSpace(row, min(limit, size), known, size)
+		s.keeps = keptUnused
 		if p.related { // otherwise each backup that an admin tries would cost the last leader's jump
 			s.spares, s.reached = p.now.job != nil && p.jumps && reached < known, reached
 		}
 	}
+}
+
+// keysToKeep returns how many free positions the last tier of a suspended key space keeps. If both the cluster
+// and the backup have the tier, the side with fewer keys left decides.
+func (p *plan) keysToKeep(row *pb.Keyspace) uint64 {
+	own, backed := find(p.now.spaces, row.Id), find(p.backed, row.Id)
+	if p.replacesSpaces() {
+		own = nil
+	}
+
+	// If neither has the tier, the restore has added it.
+	return min(disaster.KeysToKeep(cmp.Or(own, backed, row)), disaster.KeysToKeep(cmp.Or(backed, own, row)))
 }
 
 // growTo adds the row of the next tier to rows, if the key space can grow.
@@ -148,7 +175,7 @@ func (s *plannedSpace) count(used uint64) {
 	// backup's cluster reached. So no key that is issued from now on may lie below the reported value, not
 	// even a spared one.
 	s.report.HighWaterMark = s.row.HighWaterMark
-	if s.reached > 0 && len(s.spared) > 0 {
+	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From
 	}
 }
@@ -156,7 +183,12 @@ func (s *plannedSpace) count(used uint64) {
 // finishKeyspaces writes the rows of the key spaces.
 func (e *edit) finishKeyspaces(t store.Table) {
 	e.finishTallies()
+	isSeen := map[string]bool{}
 	for _, s := range e.spaces {
+		if name := s.row.Name; e.suspended[name] && !isSeen[name] {
+			s.row.Suspension = disaster.ID(e.now.tx)
+			isSeen[name] = true
+		}
 		e.put(t, schema.SpaceKey(s.row.Id), s.row)
 	}
 }

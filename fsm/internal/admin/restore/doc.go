@@ -73,6 +73,9 @@
 // The rules for floors also apply to a backup of this cluster that is ahead of the cluster's log, see package
 // lostlog.
 //
+// From command set 20 on, such a restore needs no floor. It is a disaster instead, and so is any restore that
+// has a floor: it burns a wide margin, and suspends the small key spaces (package disaster).
+//
 // Suppose that cluster B has adopted a backup of cluster A. B then has the permutations of A's other backups
 // too, which are called related backups. B can merge a related backup at any time, with floors as above. B
 // keeps its key spaces, voucher codes and high-water marks, and adds the key spaces and tiers that only the

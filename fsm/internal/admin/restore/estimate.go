@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/backup"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -14,7 +15,7 @@ import (
 // Estimate is what a restore would do.
 type Estimate struct {
 	Costs   []burn.Cost
-	LostLog bool // the backup's log is not this cluster's, so the changes that followed the backup are unknown
+	LostLog bool // changes that followed the backup are unknown
 }
 
 // NewEstimate plans a restore job from two headers: now describes the cluster, and h the
@@ -42,13 +43,16 @@ func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Res
 		grow:   true,
 		jumps:  true,
 		result: &pb.Restored{},
+
+		disasters: now.Version >= cmdset.Disasters,
 	}
 
-	p.decide(withStandInSecrets(h.Keyspaces))
+	p.backed = withStandInSecrets(h.Keyspaces)
+	p.decide(p.backed)
 	if p.refused != nil {
 		return Estimate{}, p.refused
 	}
-	return Estimate{Costs: p.costs(), LostLog: p.result.Adopted || p.ahead}, nil
+	return Estimate{Costs: p.costs(), LostLog: p.result.Adopted || p.ahead || p.result.Disaster}, nil
 }
 
 // costs compares the key spaces before the restore with the planned ones.
@@ -64,13 +68,15 @@ func (p *plan) costs() []burn.Cost {
 		}
 
 		row := proto.CloneOf(s.row)
-		if s.spares && known != nil {
+		if s.keeps > 0 {
+			row.Unused = s.keeps
+		} else if s.spares && known != nil {
 			row.Unused = min(known.Skipped, known.Unused, known.LeasedTo-min(s.reached, known.LeasedTo))
 		}
 		after = append(after, row)
 	}
 
-	return burn.Compare(before, after)
+	return burn.Compare(before, after, p.suspended)
 }
 
 // withStandInSecrets returns copies of the rows of a header, which has no secrets. All secrets

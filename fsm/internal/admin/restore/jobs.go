@@ -41,6 +41,7 @@ func (j Job) Command() *pb.Command {
 		Grow:      true,
 		Jumps:     j.Request.Jumps,
 		AutoFloor: j.Request.AutoFloor,
+		Disasters: j.Request.Disasters,
 	}
 	return &pb.Command{
 		Idempotency: j.Idempotency,

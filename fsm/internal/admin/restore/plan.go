@@ -26,6 +26,9 @@ type plan struct {
 	grow   bool
 	jumps  bool
 
+	disasters bool            // as in pb.RestoreBackup; result.Disaster says whether this restore is one
+	suspended map[string]bool // the key spaces that it suspends
+
 	backed     []*pb.Keyspace // the key spaces of the backup
 	exclusions burn.Excluded  // nil until a draft has the excluded keys; see passExclusions
 
@@ -50,6 +53,8 @@ func newPlan(now current, op *pb.RestoreBackup) (p *plan, err error) {
 		grow:   op.Grow,
 		jumps:  op.Jumps,
 		result: &pb.Restored{},
+
+		disasters: op.Disasters,
 	}
 
 	if err := copyTable(now.rows, store.Keyspaces, func(_ store.Table, _, value []byte) error {
@@ -106,8 +111,13 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 	own, header := p.now.state.ClusterId, p.backup.Header
 	p.result.Adopted = header.ClusterId != own || !p.now.hasSpaces(backed)
 	p.ahead = !p.result.Adopted && p.now.isBehind(header)
+	p.result.Disaster = p.disasters && (p.result.Adopted || p.ahead || p.floors.IsSet())
+	if p.result.Disaster {
+		p.floors.Auto = true
+	}
+
 	above := burn.OwnMargin()
-	if p.ahead {
+	if p.ahead || p.result.Disaster {
 		above = burn.AdoptedMargin(true).WithJumps(p.jumps)
 	}
 
@@ -182,6 +192,9 @@ func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState,
 	if version >= cmdset.RelatedBackups {
 		floors = withoutOwnFloors(floors, spaces, h.Keyspaces)
 	}
+
+	// A disaster needs no floor.
+	floors.Auto = floors.Auto || version >= cmdset.Disasters
 
 	ahead := h.ClusterId == state.ClusterId && version >= cmdset.Recoveries && lostlog.IsAhead(h, state, index)
 	if h.ClusterId != state.ClusterId || ahead {

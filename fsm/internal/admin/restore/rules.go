@@ -115,9 +115,10 @@ func (e *edit) finishMeta(t store.Table) {
 	state.Links, state.DomainLinks = h.Links, h.DomainLinks
 	state.ExpiredKept = retention.Restored(state, h)
 	state.IdempotencyRecords = e.records
+	state.KeyspacesInDoubt = state.KeyspacesInDoubt || e.result.Disaster
 	if e.related {
 		lostlog.RecordOther(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
-	} else if (e.result.Adopted || e.ahead) && e.now.uses(cmdset.Recoveries) {
+	} else if (e.result.Adopted || e.ahead || e.result.Disaster) && e.now.uses(cmdset.Recoveries) {
 		lostlog.Record(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
 	}
 

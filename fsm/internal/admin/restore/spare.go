@@ -15,7 +15,8 @@ import (
 // A new leader jumps: it skips some positions before it leases keys. If a restore job restores this cluster's
 // own backup, it spares the skipped keys, because the log shows that nobody ever had them. The draft first
 // burns them like all other keys, and the entry that completes the job frees them again. For a related
-// backup, the job spares only the skipped keys above the safety margin.
+// backup, the job spares only the skipped keys above the safety margin. A suspended key space that is
+// nearly used up keeps some of its unused keys in the same way.
 
 // maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases
 // split the skipped positions into runs. Further ones are burned.
@@ -42,11 +43,53 @@ func (e *edit) findSpared() {
 			return next.row.Name == s.row.Name
 		})
 		s.spared = nil
-		if s.spares && (!older || s.row.ClaimFrom == "") { // only the last tier looks for aliases
+		if s.keeps > 0 {
+			s.spared = e.keptOf(s)
+		} else if s.spares && (!older || s.row.ClaimFrom == "") { // only the last tier looks for aliases
 			s.spared = e.sparedOf(s.row.Id, s.reached, room)
 			room -= len(s.spared)
 		}
 	}
+}
+
+// keptOf returns the positions that a suspended key space keeps below its high-water mark: the lowest ones
+// that neither the backup nor this cluster has used.
+func (e *edit) keptOf(s *plannedSpace) (kept []keyspace.Run) {
+	free := e.withoutUsed([]keyspace.Run{{To: s.row.HighWaterMark}}, e.base.Scan, s.row.Id)
+	if !e.replacesSpaces() {
+		free = e.withoutUsed(free, e.now.rows.Scan, s.row.Id)
+	}
+
+	missing := s.keeps
+	for _, run := range free {
+		if missing == 0 {
+			break
+		}
+		run.To = run.From + min(run.Len(), missing)
+		missing -= run.Len()
+		kept = append(kept, run)
+	}
+	return kept
+}
+
+// withoutUsed returns the parts of the ascending runs that a tier's rows of used_keys do not cover. It modifies
+// runs.
+func (e *edit) withoutUsed(runs []keyspace.Run, scan schema.ScanFunc, id uint32) (free []keyspace.Run) {
+	scan(store.UsedKeys, schema.SpaceKey(id), schema.SpaceKey(id+1), func(key, value []byte) bool {
+		used := e.runOf(key, value)
+		for len(runs) > 0 && runs[0].From < used.To {
+			if runs[0].From < used.From {
+				free = append(free, keyspace.Run{From: runs[0].From, To: min(runs[0].To, used.From)})
+			}
+			if runs[0].To > used.To {
+				runs[0].From = used.To
+			} else {
+				runs = runs[1:]
+			}
+		}
+		return len(runs) > 0
+	})
+	return append(free, runs...)
 }
 
 // sparedOf returns the first runs of positions that are skipped, unused and not below from. It

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -20,11 +21,21 @@ type Cost struct {
 	Ends      bool   // it has keys now, but none afterwards, and cannot grow
 	GrowsTo   uint32 // the key length with which it continues, if it gets a new tier
 	GrownLeft uint64 // the number of keys that are left in that new tier
+
+	Suspended bool   // it issues no keys until an admin resumes it
+	CountFrom uint64 // see [CountFrom]
+	HasLinks  bool   // its keys can become links
+	HasCodes  bool   // it is redeemable
 }
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these
-// floors. rows are the key spaces of the survivor or of the backup.
-func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
+// floors. rows are the key spaces of the survivor or of the backup. Only the recovery of a copy is no disaster.
+func (f Floors) Costs(rows []*pb.Keyspace, isDisaster bool) []Cost {
+	var suspended map[string]bool
+	if isDisaster {
+		suspended = disaster.Suspends(rows)
+	}
+
 	var lastID uint32
 	for _, row := range rows {
 		lastID = max(lastID, row.Id)
@@ -42,31 +53,42 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 		// The estimate assumes the newest command set, in which leaders jump and key spaces grow.
 		// limit is the position below which all keys are burned.
 		const leasesJump = true
-		margin := GrowingMargin().WithJumps(leasesJump)
+		margin := GrowingMargin().Widened(isDisaster).WithJumps(leasesJump)
 		limit, _ := f.Limit(row, after, nil, margin, leasesJump, cmdset.Newest)
+		var keptUnused uint64
+		if suspended[row.Name] {
+			floorLimit := f.FloorLimit(row, after, nil, leasesJump)
+			limit, keptUnused = disaster.Cap(row, disaster.KeysToKeep(row), limit, floorLimit)
+		}
 
 		// If the burn limit uses up this tier, the key space grows if it can.
 		size := spacerow.Space(row).Size()
 		next, refused := NextTier(row, after, nil)
-		if limit >= size && refused == nil {
+		if limit >= size && keptUnused == 0 && refused == nil {
 			lastID++
 			next.Id = lastID
 			after = append(after, next)
 		}
 
-		// All unused positions lie below the burn limit, so they are burned.
+		// All unused positions lie below the burn limit, so they are burned unless they are kept.
 		row.HighWaterMark = min(limit, size)
-		row.Unused = 0
+		row.Unused = keptUnused
 	}
-	return Compare(rows, after)
+	return Compare(rows, after, suspended)
 }
 
 // Compare returns the cost of a burn for each key space. before has the rows of all tiers before the burn.
-// after has the same rows with their new high-water marks and unused counts, plus any added tiers.
-func Compare(before, after []*pb.Keyspace) (costs []Cost) {
+// after has the same rows with their new high-water marks and unused counts, plus any added tiers. suspended has
+// the names of the key spaces that are suspended with the burn.
+func Compare(before, after []*pb.Keyspace, suspended map[string]bool) (costs []Cost) {
 	for _, row := range before {
 		if _, isLast := spacerow.Offset(row, before); isLast {
-			costs = append(costs, costOf(row, before, after))
+			cost := costOf(row, before, after)
+			cost.Suspended = suspended[row.Name]
+			cost.CountFrom = CountFrom(row, before)
+			cost.HasLinks = spacerow.HasLinks(row)
+			cost.HasCodes = row.Redeemable
+			costs = append(costs, cost)
 		}
 	}
 	return costs

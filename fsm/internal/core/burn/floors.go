@@ -299,3 +299,29 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin
 }
+
+// FloorLimit is [Floors.Limit] without a margin. It returns 0 if the key space has no floor.
+func (f Floors) FloorLimit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, leasesJump bool) uint64 {
+	if floor, _ := f.Of(row.Name); floor == 0 {
+		return 0
+	}
+
+	f.Auto = false
+	limit, _ := f.Limit(row, rows, excluded, Margin{share: 1}, leasesJump, cmdset.Disasters)
+	return limit
+}
+
+// IsSet reports whether the admin gave any floor.
+func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 0 }
+
+// CountFrom returns the position to which an admin adds the number of lost keys to get a floor. last is the row
+// of a key space's last tier. The position lies above all generated keys, the longer keys that are burned in
+// advance, and the excluded keys that leases have yet to pass. The floor itself adds aliases and jumps.
+func CountFrom(last *pb.Keyspace, rows []*pb.Keyspace) uint64 {
+	inShorterTiers, _ := spacerow.Offset(last, rows)
+	position := inShorterTiers + last.HighWaterMark + last.NextBurned
+	for _, excluded := range firstTier(last, rows).GetTally().GetExclusions() {
+		position += excluded.Ahead
+	}
+	return position
+}

@@ -27,9 +27,11 @@
 // Examples are the keys that a leader had reserved but not issued when it crashed, the keys that an earlier
 // recovery burned, and the short keys that were left over when the key space grew to longer keys.
 // Likewise, a limit among longer keys is not raised for the excluded shorter keys, nor for longer keys that
-// another node issued on its own and then reported. docs/recovery-details.md has the whole list.
+// another node issued on its own and then reported.
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
+//
+// Package disaster lowers the limit of a small key space, which is suspended instead.
 //
 // This package only computes the limit. Packages restore and
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys. A restore may leave some keys below
@@ -126,7 +128,7 @@ func (m Margin) WithJumps(jumps bool) Margin {
 	return m
 }
 
-// Widened returns the much wider margin that replaces m if the admin has chosen the automatic
+// Widened returns the much wider margin that replaces m in a disaster, or with the automatic
 // floor. If auto is false, it returns m.
 func (m Margin) Widened(auto bool) Margin {
 	if auto {

@@ -12,9 +12,10 @@ import (
 
 // Unrevoked returns the indexes of those keys of op that are issued codes and not revoked. It
 // returns none in command sets before SparedCodes, whose exclusions do not treat codes differently.
+// It returns none for a list of the keys in use either, which passes over all issued codes.
 func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
-	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) {
+	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) || op.InUse {
 		return nil
 	}
 

@@ -82,15 +82,15 @@ func (t *Tables) recordOutsideDefault(domain, key string) {
 	}
 }
 
-// refuseGenerated refuses a link that needs a generated key if its key space is retired, or if the
+// refuseGenerated refuses a link that needs a generated key if its key space issues no keys, or if the
 // leader has sent no key.
 func (t *Tables) refuseGenerated(op *pb.CreateLink) *pb.Result {
-	if refused := t.refuseRetired(op.Keyspace); refused != nil {
+	if refused := t.refuseIssuing(op.Keyspace); refused != nil {
 		return refused
 	}
 
-	// The leader sends no key if it expects a link with this URL to exist, or the key space to be
-	// retired. Neither is so, and this refusal makes the leader retry with a key.
+	// The leader sends no key if it expects a link with this URL to exist, or the key space to
+	// issue no keys. Neither is so, and this refusal makes the leader retry with a key.
 	if op.Generated == nil && (op.FindIfExists || t.tx.Uses(cmdset.Retirement)) {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -57,13 +58,17 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 }
 
 // admit refuses a new key space unless it can exist beside the others. It sets the position at
-// which the row starts, and changes nothing else.
+// which the row starts and whether it starts suspended, and changes nothing else.
 func (t *Tables) admit(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.all) >= MaxSpaces {
 		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxSpaces)
 	}
 	if refused := t.refuseOverlap(row); refused != nil {
 		return refused
+	}
+
+	if t.tx.State.KeyspacesInDoubt && disaster.IsSmall(row) {
+		row.Suspension = disaster.ID(t.tx)
 	}
 
 	// Lost log entries may have created the same key space, and issued some of its keys. Command
@@ -146,6 +151,9 @@ func (t *Tables) marginForLostTwin(row *pb.Keyspace) (uint64, *pb.Result) {
 	perRecovery := burn.GrowingMargin().WithJumps(losses.Jumps).Widened(losses.AutoFloor)
 	margin := recoveries * perRecovery.For(row, cmdset.Of(t.tx.State))
 	size := spacerow.Space(row).Size()
+	if row.Suspension != 0 {
+		margin = min(margin, size-disaster.KeysToKeep(row))
+	}
 	if margin < size {
 		return margin, nil
 	}

@@ -2,7 +2,10 @@ package keytable
 
 import (
 	"cmp"
+	"iter"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
@@ -57,8 +60,13 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	}
 
 	report := &pb.Excluded{}
-	places := locateAll(reachableTiers(tiers), op.Keys, report)
+	places := locateAll(reachableTiers(tiers, op.InUse), op.Keys, report)
 	for _, place := range places {
+		// This lookup is much cheaper than a row, because neighboring positions share a row of used_keys.
+		if op.InUse && place.nth < len(tiers) && tiers[place.nth].staysUsed(place.pos) {
+			continue
+		}
+
 		isCode := unrevoked[place.index]
 		// Skipping is safe: a voucher code cannot be given back, so it is never issued again.
 		if isCode && !op.RevokeIssued {
@@ -77,7 +85,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 
 		// An issued voucher code can have the status NeverIssued, if it was excluded here before a restore
 		// added it.
-		if found.status == schema.MaybeIssued || isCode {
+		if found.status == schema.MaybeIssued && !op.InUse || isCode {
 			report.MaybeIssued = append(report.MaybeIssued, place.index)
 		}
 		if isCode {
@@ -85,7 +93,7 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 		}
 	}
 
-	// The other keys were excluded before, or are named twice, aliases, unnumbered or left alone.
+	// The other keys were excluded before, or are named twice, aliases, unnumbered, used for good or left alone.
 	report.Known = uint64(len(op.Keys)) - report.Invalid - report.Added
 	slices.Sort(report.MaybeIssued)
 	slices.Sort(report.LeftAlone)
@@ -95,10 +103,16 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 
 // reachableTiers returns the tiers of a key space, and those to which it can still grow.
 //
-// Exclude needs the future ones too, so that a key stays excluded when the key space grows.
-func reachableTiers(tiers []*tier) []spacerow.Tier {
+// Exclude needs the future ones too, so that a key stays excluded when the key space grows. Lost log entries
+// may have turned growth on, so the setting does not matter for the keys in use, or during a suspension.
+func reachableTiers(tiers []*tier, inUse bool) []spacerow.Tier {
+	last := lastOf(tiers).row
+	if inUse || tiers[0].row.Suspension != 0 {
+		last = asGrowing(last)
+	}
+
 	all := describeAll(tiers)
-	for _, perm := range spacerow.FuturePermutations(lastOf(tiers).row) {
+	for _, perm := range spacerow.FuturePermutations(last) {
 		all = append(all, spacerow.Tier{Perm: perm})
 	}
 	return all
@@ -247,4 +261,35 @@ func (tr *tier) countExcluded(run keyspace.Run) (n uint64) {
 func IsExcluded(rows schema.Reader, id uint32, nth int, pos uint64) bool {
 	_, ok := rows.Get(store.ExcludedKeys, schema.ExcludedKey(id, nth, pos))
 	return ok
+}
+
+// ExcludedKeys yields the excluded keys of a key space, including those of lengths that it has not reached.
+// tiers are the rows of the key space, and scan reads the table excluded_keys.
+func ExcludedKeys(scan schema.ScanFunc, tiers []*pb.Keyspace) (iter.Seq[string], error) {
+	var perms []*keyspace.Permutation
+	for _, row := range tiers {
+		perm, err := spacerow.Permutation(row)
+		if err != nil {
+			return nil, err
+		}
+		perms = append(perms, perm)
+	}
+	perms = append(perms, spacerow.FuturePermutations(asGrowing(tiers[len(tiers)-1]))...)
+
+	return func(yield func(string) bool) {
+		wantsMore := true
+		for nth := 0; nth < len(perms) && wantsMore; nth++ {
+			schema.ScanExcluded(scan, tiers[0].Id, nth, keyspace.Run{To: perms[nth].Size()}, func(pos uint64) bool {
+				wantsMore = yield(string(perms[nth].AppendKey(nil, pos)))
+				return wantsMore
+			})
+		}
+	}, nil
+}
+
+// asGrowing returns a copy of a row that is set to grow.
+func asGrowing(row *pb.Keyspace) *pb.Keyspace {
+	growing := proto.CloneOf(row)
+	growing.Grow = proto.Bool(true)
+	return growing
 }

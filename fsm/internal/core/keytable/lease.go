@@ -27,7 +27,7 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	if refused := cmp.Or(t.refuseRedeemable(op.Keyspace), t.refuseRetired(op.Keyspace)); refused != nil {
+	if refused := cmp.Or(t.refuseRedeemable(op.Keyspace), t.refuseIssuing(op.Keyspace)); refused != nil {
 		return refused
 	}
 

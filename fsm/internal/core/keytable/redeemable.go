@@ -39,7 +39,7 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 // codes to issue: 100 to 149, and 151 to 199. spans, which is stored with the batch, saves space by ignoring
 // that gap: 100 to 199. Both forms leave out codes that an admin has excluded.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
-	if refused := t.refuseRetired(op.Keyspace); refused != nil {
+	if refused := t.refuseIssuing(op.Keyspace); refused != nil {
 		return refused, nil
 	}
 

@@ -130,8 +130,28 @@ func (t *Tables) RefuseUnknown(name string) *pb.Result {
 	return refused
 }
 
-// refuseRetired returns a refusal if the key space is retired. Every command that issues keys asks
-// it first. It returns nil for an unknown name.
+// refuseIssuing returns a refusal if the key space is retired or suspended. Every command that issues keys
+// asks it first. It returns nil for an unknown name.
+func (t *Tables) refuseIssuing(name string) *pb.Result {
+	tiers := t.byName[cmp.Or(name, spacerow.Default)]
+	if tiers == nil || t.tx.BehindGap { // a lost entry may have ended the retirement or the suspension
+		return nil
+	}
+	return RefuseIssuing(tiers[0].row.Name, lastOf(tiers).row.Retired, tiers[0].row.Suspension != 0)
+}
+
+// RefuseIssuing returns the refusal of a key space that issues no keys, or nil.
+func RefuseIssuing(name string, isRetired, isSuspended bool) *pb.Result {
+	switch {
+	case isRetired:
+		return refusal.New(pb.Code_KEYSPACE_RETIRED, "%q", name)
+	case isSuspended:
+		return refuseSuspended(name)
+	}
+	return nil
+}
+
+// refuseRetired returns a refusal if the key space is retired. It returns nil for an unknown name.
 func (t *Tables) refuseRetired(name string) *pb.Result {
 	tiers := t.byName[name]
 	if tiers != nil && lastOf(tiers).row.Retired && !t.tx.BehindGap { // a lost entry may have ended the retirement

@@ -59,6 +59,7 @@ func (tr *tier) describe() spacerow.Tier {
 		Standalone: tr.row.Standalone,
 		Restricted: tr.row.Restricted,
 		Retired:    tr.row.Retired,
+		Suspended:  tr.row.Suspension != 0,
 	}
 }
 

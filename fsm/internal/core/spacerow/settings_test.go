@@ -16,7 +16,7 @@ var ownFields = []string{
 	"Id", "CreatedAt", "Length", "PermutationKey",
 	"HighWaterMark", "Unused", "Used", "Returned", "Buffered", "BufferTerm", "Lost", "Regained", "Tally",
 	"LeasedTo", "ClaimFrom", "NextBurned", "Floor", "FloorAliases", "Seal",
-	"Cursor", "Jump", "JumpTerm", "Reached", "Skipped",
+	"Cursor", "Jump", "JumpTerm", "Reached", "Skipped", "Suspension",
 }
 
 func TestInheritCopiesEachSettingAndNothingElse(t *testing.T) {

@@ -204,6 +204,8 @@ type Tier struct {
 	// Only the values of the last tier apply.
 	Restricted bool
 	Retired    bool
+
+	Suspended bool // only the value of the first tier applies
 }
 
 // Redeemable returns the ids of the first tiers of the redeemable key spaces. Package codes

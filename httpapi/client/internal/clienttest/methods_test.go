@@ -107,6 +107,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"AllKeyspaces": func(ctx context.Context, c *client.Client) error {
 		return second(c.AllKeyspaces(ctx))
 	},
+	"ConfirmKeyspaces": func(ctx context.Context, c *client.Client) error {
+		return second(c.ConfirmKeyspaces(ctx))
+	},
 	"UpdateKeyspace": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateKeyspace(ctx, "default", client.KeyspaceChanges{Grow: new(bool)}))
 	},

@@ -102,6 +102,7 @@ type restoredJSON struct {
 	Index     uint64                    `json:"index"`
 	Backup    backupJSON                `json:"backup"`
 	Adopted   bool                      `json:"adopted"` // the backup came from another cluster
+	Disaster  bool                      `json:"disaster,omitempty"`
 	Links     uint64                    `json:"links"`
 	LinksLost uint64                    `json:"links_lost"`
 	Keyspaces []client.RestoredKeyspace `json:"keyspaces"`
@@ -203,6 +204,7 @@ func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 		Backup:    newBackupJSON(h),
 		Adopted:   r.Restored.Adopted,
 		Links:     r.Restored.Links,
+		Disaster:  r.Restored.Disaster,
 		LinksLost: r.Restored.LinksLost,
 		Keyspaces: []client.RestoredKeyspace{},
 	}
@@ -221,21 +223,24 @@ func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 			Left:          k.Left,
 		})
 		if last[k.Name] == k {
-			answer.Warnings = append(answer.Warnings, warnings(r.Restored.Adopted, h, k)...)
+			answer.Warnings = append(answer.Warnings, warnings(r.Restored, h, k)...)
 		}
 	}
 
 	return answer
 }
 
-func warnings(adopted bool, h *pb.BackupHeader, k *pb.RestoredKeyspace) (texts []string) {
+func warnings(restored *pb.Restored, h *pb.BackupHeader, k *pb.RestoredKeyspace) (texts []string) {
 	length := ""
 	if k.Length != 0 {
 		length = fmt.Sprintf(" of length %d", k.Length)
 	}
+
+	// A suspended key space does not rely on its margin.
+	isSuspended := restored.Disaster && k.HighWaterMark+k.Left < fsm.LargeKeyspace
 	if k.Left == 0 {
 		texts = append(texts, fmt.Sprintf("key space %q has no keys left", k.Name))
-	} else if adopted {
+	} else if restored.Adopted && !isSuspended {
 		texts = append(texts, fmt.Sprintf("if cluster %s issued keys%s of %q from position %d on after the backup, this cluster can issue them again",
 			h.ClusterId, length, k.Name, k.HighWaterMark))
 	}

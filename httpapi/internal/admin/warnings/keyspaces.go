@@ -38,6 +38,17 @@ func (l *List) checkKeyspaces(f Facts) {
 				RequestsFail: true,
 			})
 		}
+		if space.Suspension != 0 && !space.Retired {
+			l.add(inKeyspaces, client.Warning{
+				Name: keyspaceSuspended,
+				Message: fmt.Sprintf("the key space %s is suspended after a disaster, and issues no keys: "+
+					"stop the programs that hold its keys, pools included, repeat lost exclusions, "+
+					"export all keys in use to FILE, also printed ones, and only then resume it", space.Name),
+				Command:      shelltext.ResumeCommand(space.Name),
+				Keyspace:     space.Name,
+				RequestsFail: true,
+			})
+		}
 		l.checkKeysLeft(space, f.now())
 	}
 }

@@ -30,6 +30,7 @@ const (
 	diskFull           = "KgsDiskFull"
 	clusterClockAhead  = "KgsClusterClockAhead"
 	redemptionsLost    = "KgsRedemptionsLost"
+	keyspaceSuspended  = "KgsKeyspaceSuspended"
 	certificateExpired = "KgsCertificateExpired"
 	nodeOpen           = "KgsNodeOpen"
 
@@ -58,7 +59,7 @@ const (
 // byUrgency is the order of the list. The names of critical alerts come first.
 var byUrgency = []string{
 	noLeader, notInitialized, otherSide, otherCluster, diverged, diskFull, clusterClockAhead, redemptionsLost,
-	certificateExpired, nodeOpen,
+	keyspaceSuspended, certificateExpired, nodeOpen,
 
 	nodeDown, nodeNotReady, peerCallsFail, tooFewVoters, keysNearlyExhausted, diskDamaged, diskLow,
 	clockWrong, backupsFail, backupOld, certificateEnds, certificateOrderFails, tokenEnds, settingWrong,

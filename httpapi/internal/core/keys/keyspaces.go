@@ -84,7 +84,9 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 // decodeKeyspaceChange reads and validates the request of UpdateSpace. It also returns the raw body.
 func decodeKeyspaceChange(c echo.Context) (change *pb.UpdateKeyspace, body []byte, err error) {
 	change = &pb.UpdateKeyspace{Keyspace: request.PathParam(c, "name")}
+	var resume *string
 	body, err = request.Decode(c, strictjson.NullIsWrong,
+		strictjson.String("resume", &resume),
 		strictjson.Bool("grow", &change.Grow),
 		strictjson.Bool("require_receipt", &change.RequireReceipt),
 		strictjson.Bool("restricted", &change.Restricted),
@@ -102,7 +104,9 @@ func decodeKeyspaceChange(c echo.Context) (change *pb.UpdateKeyspace, body []byt
 		const hint = "links need the key space default; create another one to restrict"
 		return change, nil, problem.Field("restricted").Invalidf(hint)
 	}
-	return change, body, nil
+
+	change.Resume, err = parseSuspension(resume)
+	return change, body, err
 }
 
 // respondKeyspace sends a key space after a change, with a note for the admin, which may be empty.
@@ -143,6 +147,7 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 		Standalone:         stats.Standalone,
 		NoLeadingZero:      stats.NoLeadingZero,
 		Retired:            stats.Retired,
+		Suspension:         formatSuspension(stats.Suspension),
 
 		Size:            stats.Size,
 		Generated:       stats.Generated,

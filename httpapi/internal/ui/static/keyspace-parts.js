@@ -24,6 +24,7 @@ export function example({ name, alphabet, length, prefix, check }) {
 export const isLong = ({ alphabet, length }) => alphabet.length ** length >= 2 ** 63;
 
 const badgesOfWarnings = {
+  KgsKeyspaceSuspended: ["bad", "Suspended"],
   KgsRedemptionsLost: ["bad", "Suspended"],
   KgsKeysNearlyExhausted: ["tight", "Runs out"],
   KgsKeysLow: ["tight", "Runs low"],

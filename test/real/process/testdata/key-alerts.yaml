@@ -19,6 +19,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="KgsKeysLow", keyspace="low"}', value: 1}
 
+  - name: a suspended key space is one alert, unless it is retired
+    interval: 5m
+    input_series:
+      - {series: 'kgs_keyspace_suspended{job="kgs", instance="n1", keyspace="orders"}', values: 1x24}
+      - {series: 'kgs_keyspace_retired{job="kgs", instance="n1", keyspace="orders"}', values: 0x24}
+      - {series: 'kgs_keyspace_suspended{job="kgs", instance="n2", keyspace="orders"}', values: 1x24}
+      - {series: 'kgs_keyspace_suspended{job="kgs", instance="n1", keyspace="old"}', values: 1x24}
+      - {series: 'kgs_keyspace_retired{job="kgs", instance="n1", keyspace="old"}', values: 1x24}
+      - {series: 'kgs_keyspace_suspended{job="kgs", instance="n1", keyspace="resumed"}', values: 0x24}
+    promql_expr_test:
+      - expr: count by (alertname, keyspace) (ALERTS{alertstate="firing", keyspace!=""})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="KgsKeyspaceSuspended", keyspace="orders"}', value: 1}
+
   - name: a new key space that issues a key a second is reported after a day, with 11 days left
     interval: 5m
     input_series:

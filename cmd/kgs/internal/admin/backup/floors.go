@@ -19,7 +19,7 @@ func (*FloorsFlag) CollectsAll() {}
 
 // Register adds the flag.
 func (f *FloorsFlag) Register(cmd *cobra.Command) {
-	cmd.Flags().Var(f, "floor", "`POSITION` below which no keys are issued afterwards, for all key spaces, or for one as NAME=POSITION, or auto; can be repeated")
+	cmd.Flags().Var(f, "floor", "NAME=`POSITION` if over a billion keys were lost, or POSITION for all key spaces; auto only declares that writes were lost; can be repeated")
 }
 
 // FloorCost is what a restore or a recovery costs a key space.
@@ -31,6 +31,11 @@ type FloorCost struct {
 	Ends      bool   `json:"ends,omitempty"`
 	GrowsTo   uint32 `json:"grows_to_length,omitempty"`
 	GrownLeft uint64 `json:"left_after_growth,omitempty"`
+
+	Suspended bool   `json:"suspended,omitempty"`
+	CountFrom uint64 `json:"count_from"` // a floor is this position plus the number of keys used since
+	HasLinks  bool   `json:"-"`
+	HasCodes  bool   `json:"-"`
 }
 
 // FloorCosts converts costs for output.
@@ -41,9 +46,12 @@ func FloorCosts(of []cluster.FloorCost) (costs []FloorCost) {
 	return costs
 }
 
-// CostRows adds a row for each cost.
+// CostRows adds a row for each cost, and one for each position from which a floor counts.
 func CostRows(t *display.Table, costs []FloorCost) {
 	for _, c := range costs {
 		t.Row("cost", fmt.Sprintf("%s: about %s burned, %d left", c.Keyspace, display.Plural(c.Burned, "key"), c.Left))
+	}
+	for _, c := range costs {
+		t.Row("floor", fmt.Sprintf("%s: count from position %d", c.Keyspace, c.CountFrom))
 	}
 }

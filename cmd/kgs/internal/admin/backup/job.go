@@ -90,7 +90,7 @@ func printRestoreJob(ctx context.Context, s *remote.Session, job client.RestoreJ
 		printWarnings(s.Stderr, job.Result.Warnings)
 		useCounters(ctx, s, job.Result)
 	}
-	return s.Out.Print(job, func(t *display.Table) {
+	err := s.Out.Print(job, func(t *display.Table) {
 		if job.ID != "" {
 			t.Row("restore", job.ID)
 			t.Row("started", display.Time(job.StartedAt))
@@ -101,6 +101,11 @@ func printRestoreJob(ctx context.Context, s *remote.Session, job client.RestoreJ
 			restoredRows(t, *job.Result)
 		}
 	})
+
+	if job.Result != nil && job.Result.Disaster {
+		printDisasterSteps(ctx, s)
+	}
+	return err
 }
 
 // restoreState describes the state of a job in one line.

@@ -38,24 +38,25 @@ standard input. Anything but a file is first copied to TMPDIR.
   - Keys that the cluster or the backup has excluded stay excluded.
   - Members, tokens and settings of the cluster do not change.
 
-On a terminal, the command says what it will discard, and which key spaces it will end or
-make grow. Then it asks. It does not ask with --yes or --format json, or if its input or
-output is redirected.
+On a terminal, the command says what it will discard, and which key spaces it will end,
+suspend or make grow. Then it asks. It does not ask with --yes or --format json, or if its
+input or output is redirected.
 
 The cluster keeps serving while it prepares the restore, and discards those changes too.
 Ctrl-C and --timeout cancel the restore. With --detach, it continues without the command,
 and 'kgs snapshot status' shows its outcome.
 
 A backup of another cluster can be restored into a new one, and into one that has restored
-a backup of that cluster before. It needs --floor, because the backup does not show how
-many keys the other cluster issued afterwards. So does a backup that includes log entries
-which this cluster lost in a recovery. --floor auto is safe unless more than a billion
-keys were used, or more than a tenth of a smaller key space. Issued, excluded and burned
-keys count, and so do new aliases. --floor auto burns up to 21 % of a small key space;
-'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
+a backup of that cluster before. That is a disaster, because the backup does not show which
+keys the other cluster issued afterwards. So is the restore of a backup with log entries that
+this cluster has lost, and any restore with --floor. A disaster burns a margin of keys, and
+suspends the key spaces of under ten billion keys until you supply the keys in use. The
+command prints the steps, and 'kgs snapshot inspect FILE' shows the cost beforehand.
+
+If a key space has used over a billion keys since the backup, add their number to the position
+that inspect prints as "count from", and give the sum as --floor NAME=POSITION.`,
 		Example: `  kgs snapshot restore kgs.backup
-  kgs snapshot restore other.backup --floor auto
-  kgs snapshot restore other.backup --floor 120000000 --floor vouchers=400000`,
+  kgs snapshot restore other.backup --floor default=3500000000`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
 	}
@@ -165,7 +166,11 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	spaces, _ := s.AllKeyspaces(ctx) // the restore has succeeded, even if this fails
 	s.WarnLostRedemptions(spaces)
 	useCounters(ctx, s, &done)
-	return s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
+	err = s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
+	if done.Disaster {
+		printDisasterSteps(ctx, s)
+	}
+	return err
 }
 
 // progressFile shows the progress while a file is sent.

@@ -209,8 +209,7 @@ func (p *process) run(ctx context.Context) (err error) {
 	if errors.As(err, new(*cluster.RefusedError)) {
 		burned, unsent := cluster.SettleFloors(ctx, p.config)
 		if burned != "" {
-			err = fmt.Errorf("%w. Keys burned on the other side: %s. "+
-				"If only this side accepted a kgs keys exclude, repeat that command on the other side", err, burned)
+			err = fmt.Errorf("%w. Keys burned on the other side: %s", err, burned)
 		}
 		if unsent != nil {
 			// This is not permanent, because the next start tries to send them again.

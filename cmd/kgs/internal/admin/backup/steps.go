@@ -1,0 +1,77 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/internal/shelltext"
+)
+
+// DisasterSteps returns what an admin has to do about the key spaces after a disaster.
+//
+// The order matters. A program that still runs can store a key from its pool after the export, and kgs would
+// issue that key again.
+func DisasterSteps(spaces []FloorCost) []string {
+	const (
+		exclude = "Repeat each 'kgs keys exclude' that may be lost."
+		confirm = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, and do what that prints. " +
+			"Then run 'kgs keyspace confirm'. Until you do, new small key spaces start suspended."
+	)
+
+	var names, exports, resumes []string
+	for _, space := range spaces {
+		if space.Suspended {
+			names = append(names, space.Keyspace)
+			exports = append(exports, exportStep(space))
+			resumes = append(resumes, fmt.Sprintf("Resume %s: '%s'.", space.Keyspace, shelltext.ResumeCommand(space.Keyspace)))
+		}
+	}
+	if len(names) == 0 {
+		return []string{exclude, confirm}
+	}
+
+	stop := fmt.Sprintf("Stop every program that holds keys of %s, pools included. Start them again only after the resume.", display.Enumerate(names))
+	steps := append([]string{stop, exclude}, exports...)
+	steps = append(steps, resumes...)
+	return append(steps, confirm)
+}
+
+// exportStep says where the keys in use of a suspended key space can be found.
+func exportStep(space FloorCost) string {
+	step := fmt.Sprintf("Export all keys of %s that are in use to FILE, also those that were only printed or sent out.", space.Keyspace)
+	switch {
+	case space.HasCodes:
+		step += " Include the files of all batches, and whatever went to a print shop or a mailing."
+	case space.HasLinks:
+		step += " Include the keys in your newest exports of links, and those that your programs have stored."
+	}
+	return step + " Without a complete list, leave it suspended, and move its users to a new key space of ten billion keys or more."
+}
+
+// printDisasterSteps prints the steps after a restore that was a disaster.
+func printDisasterSteps(ctx context.Context, s *remote.Session) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+
+	spaces, err := s.Keyspaces(ctx)
+	if err != nil {
+		fmt.Fprintf(s.Stderr, "warning: cannot tell which key spaces are suspended; 'kgs status' names them: %s\n", display.OneLine(err))
+	}
+
+	var states []FloorCost
+	for _, k := range spaces {
+		states = append(states, FloorCost{
+			Keyspace:  k.Name,
+			Suspended: k.Suspension != "",
+			HasLinks:  !k.Redeemable && !k.Standalone,
+			HasCodes:  k.Redeemable,
+		})
+	}
+
+	fmt.Fprintln(s.Stderr, "\nWrites after the backup may be lost. Next:")
+	for i, step := range DisasterSteps(states) {
+		fmt.Fprintf(s.Stderr, "  %d. %s\n", i+1, step)
+	}
+}

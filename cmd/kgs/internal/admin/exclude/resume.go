@@ -1,0 +1,83 @@
+package exclude
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// checkResume refuses the flags that do not go with --resume.
+func (o options) checkResume(cmd *cobra.Command) error {
+	switch {
+	case !o.request.InUse:
+		return nil
+	case o.keyspace == "":
+		return cli.UsageError(cmd, "--resume needs --keyspace NAME")
+	case o.request.RevokeIssued:
+		return cli.UsageError(cmd, "--revoke-issued would revoke the codes in use; leave it out with --resume")
+	}
+	return nil
+}
+
+// excludeAndResume excludes the whole file, and then ends the suspension that the key space had before the
+// first key was sent.
+func (r *run) excludeAndResume(ctx context.Context) error {
+	err := r.excludeInUse(ctx)
+	switch {
+	case err != nil && r.space.Suspension != "":
+		return fmt.Errorf("%w; %s stays suspended", err, r.space.Name)
+	case err != nil || r.options.request.DryRun:
+		return err
+	}
+
+	// Without a suspension, the request changes nothing, but shows whether one has begun meanwhile.
+	after, err := r.session.UpdateKeyspace(ctx, r.space.Name, client.KeyspaceChanges{Resume: r.space.Suspension})
+	switch {
+	case client.HasCode(err, client.CodeKeyspaceSuspended), err == nil && after.Suspension != "":
+		return cli.Local(fmt.Errorf("a disaster has suspended %s while this command ran; "+
+			"start again at the first step in 'kgs help keys exclude'", r.space.Name))
+	case err != nil:
+		return fmt.Errorf("%w; %s may still be suspended, so run the command again", err, r.space.Name)
+	case r.space.Suspension == "":
+		fmt.Fprintf(r.session.Stderr, "note: %s was not suspended\n", r.space.Name)
+	default:
+		fmt.Fprintf(r.session.Stderr, "%s is resumed, and has %d keys left\n", r.space.Name, after.Left)
+	}
+	return nil
+}
+
+// excludeInUse is the exclusion of a resume. Unlike others, it accepts a file without keys if the user does.
+func (r *run) excludeInUse(ctx context.Context) error {
+	err := r.excludeAll(ctx)
+	if err == nil && r.report.lines() == 0 {
+		if err := r.confirmNoKeys(); err != nil {
+			return err
+		}
+		return r.report.print(nil)
+	}
+
+	if err := r.finish(err); err != nil || r.report.New+r.report.Known > 0 {
+		return err
+	}
+	return r.confirmNoKeys()
+}
+
+// confirmNoKeys returns an error unless the user says that no key is in use. An export that has failed leaves
+// an empty file too.
+func (r *run) confirmNoKeys() error {
+	question := r.options.question
+	switch {
+	case question.IsConfirmed():
+		return nil
+	case !question.IsDue():
+		return cli.Local(errors.New("the file has no keys; check the export that wrote it, or add --yes if no key is in use"))
+	}
+
+	fmt.Fprintf(r.session.Stderr, "The file has no keys. If keys of %s are in use, kgs can issue them again.\n", r.space.Name)
+	return question.Ask("Is no key in use?", "nothing was changed")
+}

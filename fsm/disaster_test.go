@@ -1,0 +1,273 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/refmodel"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// resumeCommand resumes a key space, sometimes with a wrong id, or confirms that none is missing.
+func (w *world) resumeCommand() *pb.Command {
+	if w.chance(6, "confirm") {
+		return cmd(&pb.ConfirmKeyspaces{})
+	}
+
+	row := pick(w, w.model.Spaces, "resumed space").Row
+	return cmd(&pb.UpdateKeyspace{Keyspace: row.Name, Resume: row.Suspension + uint64(w.draw(4, "wrong id")/3)})
+}
+
+// newClusterOfToday returns a cluster whose restores are those that a node of this release proposes.
+func newClusterOfToday(t *testing.T, id string) *jumpWorld {
+	w := newCluster(t, id, Version, 1)
+	w.disasters = true
+	return w
+}
+
+func recovery() *pb.Command {
+	return cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Jumps: true, Disaster: true})
+}
+
+func (w *jumpWorld) suspension(space string) uint64 {
+	return check.Must(w.m.Lengths(space))[0].Suspension
+}
+
+func (w *jumpWorld) resume(space string, inUse ...string) {
+	w.t.Helper()
+	id := w.suspension(space)
+	w.both(cmd(&pb.ExcludeKeys{Keyspace: space, Keys: inUse, Term: w.term, InUse: true}))
+	check.Equal(w.t, w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Resume: id})).Code, pb.Code_OK)
+}
+
+func (w *jumpWorld) restoreWith(file []byte, floors Floors) *pb.Restored {
+	w.t.Helper()
+	result := w.tryBackup(file, floors, nil)
+	check.NoError(w.t, ResultError(result))
+	return result.Restored
+}
+
+func TestP1_ASuspendedKeySpaceIssuesNoKeys(t *testing.T) {
+	w := newClusterOfToday(t, "c")
+	w.both(createKeyspace(coupons))
+	w.both(createKeyspace(tickets))
+	held := w.issueSome(tickets.Name, 1)[0]
+	w.both(recovery())
+
+	w.both(generate(tickets.Name, 100))
+	for _, c := range []*pb.Command{
+		lease(tickets.Name, 1),
+		lease("", 1),
+		cmd(&pb.Lease{Keyspace: tickets.Name, Count: 1, Direct: true}),
+		cmd(&pb.CreateLink{Keyspace: tickets.Name, Link: &pb.Link{Url: "https://example.com/"}}),
+		cmd(&pb.TakeCodes{Keyspace: coupons.Name, Count: 1}),
+	} {
+		check.Equal(t, w.both(c).Code, pb.Code_KEYSPACE_SUSPENDED)
+	}
+	check.Contains(t, w.m.CheckIssuing(tickets.Name).Error(), "'kgs keys exclude FILE --keyspace tickets --resume'")
+
+	// Links that need no new key still work.
+	check.Equal(t, w.both(taken(tickets.Name, held)).Code, pb.Code_OK)
+	check.Equal(t, w.both(alias("summer")).Code, pb.Code_OK)
+
+	w.resume(tickets.Name)
+	check.NoError(t, w.m.CheckIssuing(tickets.Name))
+	check.Equal(t, w.both(lease(tickets.Name, 1)).Code, pb.Code_OK)
+	check.ErrorIs(t, w.m.CheckIssuing(coupons.Name), ErrKeyspaceSuspended)
+}
+
+// The model cannot hold such large key spaces.
+func TestOnlyKeySpacesOfUnderTenBillionKeysAreSuspended(t *testing.T) {
+	d := newDriver(t)
+	for name, noLeadingZero := range map[string]bool{"large": false, "small": true} {
+		row := &pb.Keyspace{Name: name, Alphabet: "0123456789", Length: 10, Standalone: true, NoLeadingZero: noLeadingZero}
+		d.ok(createKeyspace(row))
+	}
+	d.ok(recovery())
+
+	check.ErrorIs(t, d.m.CheckIssuing("small"), ErrKeyspaceSuspended)
+	check.NoError(t, d.m.CheckIssuing("large"))
+	check.Equal(t, d.keyspace("large").HighWaterMark, uint64(1_000_000_000+500_000_000))
+
+	// A new large key space starts above one such margin, and is not suspended.
+	later := d.ok(createKeyspace(&pb.Keyspace{Name: "later", Alphabet: "0123456789", Length: 10, Standalone: true})).Keyspace
+	check.Equal(t, later.Suspension, uint64(0))
+	check.Equal(t, later.HighWaterMark, uint64(1_500_000_000))
+}
+
+func TestP1_OnlyAResumeThatBeganAfterTheDisasterEndsIt(t *testing.T) {
+	w := newClusterOfToday(t, "c")
+	w.both(recovery())
+	first := w.suspension(digits)
+	w.both(recovery())
+
+	check.Equal(t, w.both(cmd(&pb.UpdateKeyspace{Keyspace: digits, Resume: first})).Code, pb.Code_KEYSPACE_SUSPENDED)
+	w.both(cmd(&pb.ConfirmKeyspaces{}))
+	w.both(cmd(&pb.UpdateKeyspace{Keyspace: digits, Floor: 500_000}))
+	check.ErrorIs(t, w.m.CheckIssuing(digits), ErrKeyspaceSuspended)
+}
+
+func TestP1_WhichRestoresAreDisasters(t *testing.T) {
+	w := newClusterOfToday(t, "old")
+	w.issueSome(digits, 10)
+	early := w.backup()
+	w.both(createKeyspace(tickets))
+	late := w.backup()
+
+	// The cluster's own backup begins no suspension, unless an admin declares a loss.
+	check.Equal(t, w.restoreWith(early, Floors{}).Disaster, false)
+	check.NoError(t, w.m.CheckIssuing(digits))
+	for _, floors := range []Floors{{Auto: true}, {Others: 1}} {
+		check.Equal(t, w.restoreWith(early, floors).Disaster, true)
+		check.ErrorIs(t, w.m.CheckIssuing(tickets.Name), ErrKeyspaceSuspended)
+		w.resume(tickets.Name)
+	}
+
+	// It ends none either, and does not bring back one that has ended.
+	whileSuspended := w.backup()
+	w.restoreWith(early, Floors{})
+	check.ErrorIs(t, w.m.CheckIssuing(digits), ErrKeyspaceSuspended)
+	w.resume(digits)
+	w.restoreWith(whileSuspended, Floors{})
+	check.NoError(t, w.m.CheckIssuing(digits))
+
+	// Each backup of another cluster suspends anew, also the key space that it brings.
+	successor := newClusterOfToday(t, "new")
+	successor.restoreWith(early, Floors{})
+	successor.resume(digits)
+	successor.restoreWith(late, Floors{})
+	check.ErrorIs(t, successor.m.CheckIssuing(digits), ErrKeyspaceSuspended)
+	check.ErrorIs(t, successor.m.CheckIssuing(tickets.Name), ErrKeyspaceSuspended)
+}
+
+func TestP1_ANewKeySpaceStartsSuspendedUntilTheConfirmation(t *testing.T) {
+	w := newClusterOfToday(t, "c")
+	create := func(name string) *pb.Keyspace {
+		return w.both(createKeyspace(&pb.Keyspace{Name: name, Alphabet: "0123456789", Length: 6, Standalone: true})).Keyspace
+	}
+
+	// A recovery of an older release suspends nothing.
+	w.recoverCluster(true)
+	check.NoError(t, w.m.CheckIssuing(digits))
+	check.Equal(t, create("before").Suspension, uint64(0))
+
+	for _, name := range []string{"first", "second"} {
+		w.both(recovery())
+		check.NotEqual(t, create(name).Suspension, uint64(0))
+
+		check.Equal(t, w.both(cmd(&pb.ConfirmKeyspaces{})).Count, uint64(1))
+		check.NotEqual(t, create(name).Suspension, uint64(0))
+		check.Equal(t, create(name+"-confirmed").Suspension, uint64(0))
+	}
+
+	// Four margins would be 60 %.
+	w.both(recovery())
+	check.Equal(t, create("last").HighWaterMark, uint64(500_000))
+}
+
+func TestASuspendedKeySpaceKeepsHalfOfItsKeys(t *testing.T) {
+	disasters := map[string]func(w *jumpWorld, file []byte) *jumpWorld{
+		"recovery": func(w *jumpWorld, _ []byte) *jumpWorld {
+			w.both(recovery())
+			return w
+		},
+		"own backup": func(w *jumpWorld, file []byte) *jumpWorld {
+			w.both(cmd(&pb.Lease{Keyspace: digits, Count: 2, Direct: true}))
+			w.restoreWith(file, Floors{Auto: true})
+			return w
+		},
+		"further backup": func(w *jumpWorld, file []byte) *jumpWorld {
+			successor := newClusterOfToday(w.t.(*testing.T), "new")
+			successor.restoreWith(w.backups[0], Floors{})
+			successor.restoreWith(file, Floors{})
+			return successor
+		},
+		"new cluster": func(w *jumpWorld, file []byte) *jumpWorld {
+			successor := newClusterOfToday(w.t.(*testing.T), "new")
+			successor.restoreWith(file, Floors{})
+			return successor
+		},
+	}
+
+	for name, strike := range disasters {
+		for _, tt := range []struct{ used, generated, wantLeft uint64 }{
+			{100_000, 110_000, 740_000},
+			{800_000, 810_000, 100_000},
+			{900_000, 980_000, 50_000},
+			{990_000, 1_000_000, 5000},
+		} {
+			t.Run(fmt.Sprint(name, " ", tt.used), func(t *testing.T) {
+				w := newClusterOfToday(t, "old")
+				w.both(mayGrow(digits, true))
+				w.backups = append(w.backups, w.backup())
+				w.both(generate(digits, tt.generated))
+				w.both(cmd(&pb.Lease{Keyspace: digits, Count: tt.used, Direct: true}))
+
+				w = strike(w, w.backup())
+				row := w.keyspace(digits)
+				check.Equal(t, row.Length, uint32(6))
+				if left := 1_000_000 - row.Used; left > tt.wantLeft || left < tt.wantLeft-1 {
+					t.Errorf("%d keys are left, want %d, less those of one more request", left, tt.wantLeft)
+				}
+
+				// The keys that are left can be issued, and are new.
+				w.resume(digits)
+				w.both(generate(digits, 1000))
+				check.Equal(t, w.both(lease(digits, 1000)).Grants[0].From >= tt.used, true)
+				w.checkCounters(digits)
+				check.NoError(t, refmodel.Diff(check.Must(refmodel.Load(w.m.db)), w.model))
+			})
+		}
+	}
+}
+
+func TestP1_TheKeysInUseAreNeverIssued(t *testing.T) {
+	row := proto.CloneOf(tickets)
+	row.Grow = nil
+	w := newClusterOfToday(t, "old")
+	w.both(createKeyspace(row))
+	known := w.issueSome(row.Name, 100)
+	file := w.backup()
+
+	// The lost writes issue keys beyond the margin, turn growth on, and issue longer keys.
+	w.both(generate(row.Name, 1_000_000))
+	lost := w.keysOf(row.Name, w.both(cmd(&pb.Lease{Keyspace: row.Name, Count: 300_000, Direct: true})))[299_000:]
+	w.both(mayGrow(row.Name, true))
+	lost = append(lost, w.issueSome(row.Name, 100)...)
+	check.Equal(t, len(lost[len(lost)-1]), len("T-1234567"))
+
+	w = newClusterOfToday(t, "new")
+	w.restoreWith(file, Floors{})
+	w.resume(row.Name, append(known, lost...)...)
+	check.Equal(t, w.count(store.ExcludedKeys), len(lost)) // the known keys need no rows
+
+	w.both(mayGrow(row.Name, true))
+	w.both(generate(row.Name, 1_000_000))
+	issued := map[string]bool{}
+	for _, key := range w.keysOf(row.Name, w.both(cmd(&pb.Lease{Keyspace: row.Name, Count: 300_000, Direct: true}))) {
+		issued[key] = true
+	}
+	w.both(grow(row.Name, 6))
+	w.both(generate(row.Name, 600_000))
+	for _, key := range w.keysOf(row.Name, w.both(cmd(&pb.Lease{Keyspace: row.Name, Count: 510_000, Direct: true}))) {
+		issued[key] = true
+	}
+	for _, key := range lost {
+		if issued[key] {
+			t.Fatalf("%s is issued twice", key)
+		}
+	}
+}
+
+// The caller of a lease since the disaster can still return its keys, so those need rows.
+func TestP1_AKeyInUseThatCanBeReturnedIsExcluded(t *testing.T) {
+	w := newClusterOfToday(t, "c")
+	w.both(recovery())
+	w.resume(digits)
+	w.resume(digits, w.issueSome(digits, 5)...)
+	check.Equal(t, w.count(store.ExcludedKeys), 5)
+}

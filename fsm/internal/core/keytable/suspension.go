@@ -1,0 +1,66 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Package disaster explains when a key space is suspended, and why.
+
+func refuseSuspended(name string) *pb.Result {
+	return refusal.New(pb.Code_KEYSPACE_SUSPENDED,
+		"follow the steps in 'kgs help keys exclude', which end with 'kgs keys exclude FILE --keyspace %s --resume'", name)
+}
+
+// suspendSmall suspends the key spaces that a disaster suspends, and returns their names.
+func (t *Tables) suspendSmall() map[string]bool {
+	suspended := disaster.Suspends(rowsOf(t.all))
+	for name := range suspended {
+		first := t.byName[name][0]
+		first.row.Suspension = disaster.ID(t.tx)
+		t.republish(first)
+	}
+
+	t.tx.State.KeyspacesInDoubt = true
+	return suspended
+}
+
+// refuseResume refuses to end another suspension than the one with this id. The caller's list of keys may
+// predate that suspension, or may have been lost with it.
+func refuseResume(first *tier, id uint64) *pb.Result {
+	if current := first.row.Suspension; id != 0 && current != 0 && current != id {
+		return refuseSuspended(first.row.Name)
+	}
+	return nil
+}
+
+// Confirm records that no key space is missing, so that new key spaces no longer start suspended. It ends no
+// suspension. The result's Count is 1 if a disaster was unconfirmed.
+func (t *Tables) Confirm() *pb.Result {
+	if !t.tx.State.KeyspacesInDoubt {
+		return &pb.Result{}
+	}
+
+	t.tx.State.KeyspacesInDoubt = false
+	return &pb.Result{Count: 1}
+}
+
+// staysUsed reports whether a position is used, and can never become unused again.
+func (tr *tier) staysUsed(pos uint64) bool {
+	// Only aliases are used above the high-water mark, and findExclusion handles those.
+	if pos >= tr.row.HighWaterMark {
+		return false
+	}
+
+	switch row := tr.usedAt(pos); {
+	case row == nil:
+		return false
+	case row.Purpose == pb.Purpose_LEASE:
+		return tr.row.Redeemable || row.Index < lostlog.LastRecovery(tr.tx.State)
+	default:
+		return row.Purpose == schema.PurposeBurned
+	}
+}

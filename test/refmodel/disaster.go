@@ -1,0 +1,96 @@
+package refmodel
+
+import "github.com/kgs-cluster/kgs/fsm/pb"
+
+const largeKeyspace = 10_000_000_000
+
+func (m *Model) suspensionID() uint64 { return max(uint64(m.time)<<20^m.index, 1) }
+
+// whyNoKeys returns the refusal of a key space that issues no keys, or OK.
+func (m *Model) whyNoKeys(name string) pb.Code {
+	tiers := m.Lengths(name)
+	switch {
+	case m.isRetired(name):
+		return pb.Code_KEYSPACE_RETIRED
+	case len(tiers) > 0 && tiers[0].Row.Suspension != 0:
+		return pb.Code_KEYSPACE_SUSPENDED
+	}
+	return pb.Code_OK
+}
+
+// toSuspend returns the key spaces that a disaster suspends.
+func toSuspend(spaces []*Space) map[string]bool {
+	all, names := &Model{Spaces: spaces}, map[string]bool{}
+	for _, s := range spaces {
+		if s.Row.Suspension != 0 || all.Space(s.Row.Name).Perm.Size() < largeKeyspace {
+			names[s.Row.Name] = true
+		}
+	}
+	return names
+}
+
+func (m *Model) suspend(names map[string]bool) {
+	m.State.KeyspacesInDoubt = true
+	for name := range names {
+		m.Lengths(name)[0].Row.Suspension = m.suspensionID()
+	}
+}
+
+func (m *Model) confirmKeyspaces() *pb.Result {
+	result := &pb.Result{}
+	if m.State.KeyspacesInDoubt {
+		result.Count = 1
+	}
+	m.State.KeyspacesInDoubt = false
+	return result
+}
+
+// half returns how many free positions a suspended tier keeps.
+func half(row *pb.Keyspace) uint64 {
+	free := SpaceOf(row).Size() - row.Used
+	left := free + row.Buffered
+	return min(free, left-left/2)
+}
+
+// keepHalf lowers the burn limit of a suspended tier until keep positions are certainly free. known is the
+// high-water mark, with aliases above it. atFloor is the limit of the floor, or 0. keepHalf also returns how
+// many positions below known must stay free.
+func keepHalf(size, known, aliases, keep, mark, atFloor uint64) (lowered, below uint64) {
+	if keep == 0 {
+		return mark, 0
+	}
+
+	above := minus(size-known, aliases)
+	lowered = min(mark, known+minus(above, keep))
+	if atFloor > 0 {
+		return max(lowered, atFloor), 0
+	}
+	return lowered, minus(keep, above)
+}
+
+// lowestFree returns up to count positions below mark that none of the tiers has used.
+func lowestFree(count, mark uint64, tiers ...*Space) (free []uint64) {
+	for pos := uint64(0); pos < mark && uint64(len(free)) < count; pos++ {
+		isUsed := false
+		for _, s := range tiers {
+			isUsed = isUsed || s.Used(pos) != nil
+		}
+		if !isUsed {
+			free = append(free, pos)
+		}
+	}
+	return free
+}
+
+// isUsedForGood reports whether a key can never become free again.
+func (m *Model) isUsedForGood(s *Space, key string) bool {
+	pos, _ := s.Perm.Position(key)
+	used := s.Used(pos)
+	if used == nil || pos >= s.Row.HighWaterMark {
+		return false
+	}
+
+	recoveries := m.State.Recoveries
+	isFinal := s.Row.Redeemable || len(recoveries) > 0 && used.Index < recoveries[len(recoveries)-1].Index
+	return used.Purpose == pb.Purpose_BLOCKED || used.Purpose == pb.Purpose_LEASE && isFinal
+}
