@@ -24,8 +24,6 @@ type Report struct {
 	// DamagedRows means that the Damage is in rows that a recovery has kept. The node only serves to
 	// export its links.
 	DamagedRows bool
-	// RewriteFailed is only set by release 0.11.0, which tries to repair the Damage when it starts.
-	RewriteFailed bool
 
 	// RequiresTokens is its own setting. Status.TokensRequired overrides a false.
 	RequiresTokens bool
@@ -102,9 +100,8 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 		DiskFull:    status.DiskFull != "",
 		Uptime:      time.Duration(status.UptimeMs) * time.Millisecond,
 
-		Damage:        r.Damage,
-		DamagedRows:   strings.HasPrefix(r.Damage, store.ErrDamagedRows.Error()),
-		RewriteFailed: r.RewriteFailed,
+		Damage:      r.Damage,
+		DamagedRows: strings.HasPrefix(r.Damage, store.ErrDamagedRows.Error()),
 
 		RequiresTokens: status.RequiresTokens,
 		Process: ProcessReport{

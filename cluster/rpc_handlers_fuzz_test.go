@@ -77,10 +77,10 @@ func FuzzPeer(f *testing.F) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
-		grants, err := localLeader{n}.TakeKeys(ctx, "", 1)
+		grants, err := localLeader{n}.TakeKeys(ctx, "", 1, "")
 		for errors.Is(err, ErrNotLeader) && ctx.Err() == nil { // a process that gets no time for a while serves anew
 			time.Sleep(10 * time.Millisecond)
-			grants, err = localLeader{n}.TakeKeys(ctx, "", 1)
+			grants, err = localLeader{n}.TakeKeys(ctx, "", 1, "")
 		}
 		if fault := n.health.Problem(); fault != "" || err != nil || len(grants) != 1 || grants[0].Count != 1 {
 			t.Fatalf(`afterwards the node has %q and gives %v, %v; want fault = "", 1 grant, grants[0].Count = 1 and no error`,

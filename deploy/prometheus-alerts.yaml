@@ -323,12 +323,10 @@ groups:
             Stop nodes with SIGTERM and give them time; if it happens often, lower --buffer-max.
 
       - alert: KgsBackupOld
-        # Older releases do not export their interval, and get twice the default.
         expr: >-
           max by (job) (
             time() - kgs_backup_last_success_seconds{job="kgs"} > (
               kgs_backup_interval_seconds + clamp_min(kgs_backup_interval_seconds, 900)
-              or 0 * kgs_backup_last_success_seconds + 2 * 86400
             )
           )
         for: 1h # the metric is 0 until the first backup is complete
@@ -349,7 +347,7 @@ groups:
           description: Its log says why, under the name backup. A full disk and missing rights in a bucket are the usual reasons.
 
       - alert: KgsCertificateEnds
-        # A certificate with a short lifetime is due later. Nodes up to 0.12.0 do not say when.
+        # A certificate with a short lifetime is due later.
         expr: >-
           kgs_tls_certificate_expiry_seconds{job="kgs"} - time() < 14 * 86400
           unless kgs_tls_certificate_renewal_timestamp_seconds{job="kgs"} > time()

@@ -1091,7 +1091,6 @@ type Report struct {
 	SettingFaults          string                 `protobuf:"bytes,21,opt,name=setting_faults,json=settingFaults,proto3" json:"setting_faults,omitempty"`
 	LastLogDrop            *int64                 `protobuf:"varint,22,opt,name=last_log_drop,json=lastLogDrop,proto3,oneof" json:"last_log_drop,omitempty"`
 	Damage                 string                 `protobuf:"bytes,23,opt,name=damage,proto3" json:"damage,omitempty"`
-	RewriteFailed          bool                   `protobuf:"varint,24,opt,name=rewrite_failed,json=rewriteFailed,proto3" json:"rewrite_failed,omitempty"`
 	// When the certificates should be renewed.
 	ClusterCertificateDue *int64 `protobuf:"varint,25,opt,name=cluster_certificate_due,json=clusterCertificateDue,proto3,oneof" json:"cluster_certificate_due,omitempty"`
 	HttpCertificateDue    *int64 `protobuf:"varint,26,opt,name=http_certificate_due,json=httpCertificateDue,proto3,oneof" json:"http_certificate_due,omitempty"`
@@ -1211,13 +1210,6 @@ func (x *Report) GetDamage() string {
 		return x.Damage
 	}
 	return ""
-}
-
-func (x *Report) GetRewriteFailed() bool {
-	if x != nil {
-		return x.RewriteFailed
-	}
-	return false
 }
 
 func (x *Report) GetClusterCertificateDue() int64 {
@@ -2210,7 +2202,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x10ClosedPortsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_write_ms\"\x85\x06\n" +
+	"\t_write_ms\"\xe4\x05\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
 	"\n" +
@@ -2225,8 +2217,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\aexposed\x18\x14 \x01(\bR\aexposed\x12%\n" +
 	"\x0esetting_faults\x18\x15 \x01(\tR\rsettingFaults\x12'\n" +
 	"\rlast_log_drop\x18\x16 \x01(\x03H\x03R\vlastLogDrop\x88\x01\x01\x12\x16\n" +
-	"\x06damage\x18\x17 \x01(\tR\x06damage\x12%\n" +
-	"\x0erewrite_failed\x18\x18 \x01(\bR\rrewriteFailed\x12;\n" +
+	"\x06damage\x18\x17 \x01(\tR\x06damage\x12;\n" +
 	"\x17cluster_certificate_due\x18\x19 \x01(\x03H\x04R\x15clusterCertificateDue\x88\x01\x01\x125\n" +
 	"\x14http_certificate_due\x18\x1a \x01(\x03H\x05R\x12httpCertificateDue\x88\x01\x01B\x0e\n" +
 	"\f_last_backupB\x1b\n" +
@@ -2234,7 +2225,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x16_http_certificate_endsB\x10\n" +
 	"\x0e_last_log_dropB\x1a\n" +
 	"\x18_cluster_certificate_dueB\x17\n" +
-	"\x15_http_certificate_due\"\x87\x01\n" +
+	"\x15_http_certificate_dueJ\x04\b\x18\x10\x19\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +

@@ -85,17 +85,12 @@ func mustReport(id *identity.File, end *logEnd, why *identity.Refusal, cluster *
 	if hash, isKnown := cluster.EntryHashes[end.committed.index]; isKnown && !bytes.Equal(hash, end.committed.hash) {
 		return true
 	}
-	return isInDoubt || hasMajorityApart(end.voters, cluster.RunningVoters, id.Name().Disk)
+	return isInDoubt || hasMajorityApart(end.voters, cluster.RunningVoters)
 }
 
 // hasMajorityApart reports whether those voters of a directory that do not run in the cluster are a
-// majority. All arguments are disk ids. A leader of an older release does not say who runs. Then only
-// the directory itself is known to be apart.
-func hasMajorityApart(voters, running []string, own string) bool {
-	if len(running) == 0 {
-		return slices.Equal(voters, []string{own})
-	}
-
+// majority. All arguments are disk ids.
+func hasMajorityApart(voters, running []string) bool {
 	apart := slices.DeleteFunc(slices.Clone(voters), func(disk string) bool { return slices.Contains(running, disk) })
 	return len(apart) > len(voters)/2
 }

@@ -206,7 +206,7 @@ func (m *Monitor) checkNode() Check {
 }
 
 // checkLeader names another side of a split brain, because the usual cure, starting the other
-// voters, could stop that side. Commands up to 0.8.0 look for the words "and another side".
+// voters, could stop that side.
 func (m *Monitor) checkLeader(leader string) Check {
 	check := Check{
 		Name:       "leader",

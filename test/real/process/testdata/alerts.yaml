@@ -46,18 +46,6 @@ tests:
         eval_time: 65m
         exp_samples: [{labels: '{job="kgs"}', value: 1}]
 
-  - name: an older release has two days for a backup
-    interval: 1m
-    input_series:
-      - {series: 'kgs_backup_last_success_seconds{job="kgs", instance="n1"}', values: -172600+0x70}
-    promql_expr_test:
-      - expr: group by (job) (ALERTS{alertname="KgsBackupOld", alertstate="firing"})
-        eval_time: 62m
-        exp_samples: []
-      - expr: group by (job) (ALERTS{alertname="KgsBackupOld", alertstate="firing"})
-        eval_time: 65m
-        exp_samples: [{labels: '{job="kgs"}', value: 1}]
-
   - name: one node requires no tokens, a token ends, a setting is wrong, and lines are dropped
     interval: 1m
     input_series:

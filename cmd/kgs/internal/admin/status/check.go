@@ -329,8 +329,8 @@ func checkOneCluster(answers []readiness) error {
 	return nil
 }
 
-// isSeparateFrom reports whether two nodes are known to be in separate clusters. Earlier releases
-// name no cluster, but two ready nodes of one cluster always name a common voter.
+// isSeparateFrom reports whether two nodes are known to be in separate clusters. The two sides of
+// a split brain have one cluster id, but two ready nodes of one side always name a common voter.
 func (a readiness) isSeparateFrom(b readiness) bool {
 	if a.cluster != "" && b.cluster != "" && a.cluster != b.cluster {
 		return true
