@@ -71,7 +71,7 @@ func readHeaders(cmd *cobra.Command, path string) (map[string]string, error) {
 }
 
 // addSecretFlag adds --secret-file to a command that has its RunE. Other users can see
-// arguments, so no flag takes the secret itself.
+// arguments, so no flag takes the secret itself. Without the flag, the command prints a random secret.
 func addSecretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 	path := cmd.Flags().String("secret-file", "", "`FILE` with the secret, which starts with whsec_ (default: a random secret)")
 	run := cmd.RunE
@@ -81,6 +81,8 @@ func addSecretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 			if *secret, err = cli.ReadSecret(cmd, *path); err != nil {
 				return fmt.Errorf("--secret-file: %w", err)
 			}
+		} else if err := cli.KeepOutputPrivate(cmd); err != nil {
+			return err
 		}
 		return run(cmd, args)
 	}

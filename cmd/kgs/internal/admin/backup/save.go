@@ -179,6 +179,11 @@ func takeStdout(s *remote.Session) (io.WriteCloser, error) {
 			return nil, errors.New("standard output is a file that is not empty, and a backup is only valid alone in its file: redirect with >, not >>")
 		case info.Mode().IsRegular():
 			out.file = file
+
+			// A scheduled backup must not fail because of this.
+			if err := cli.KeepOutputPrivate(s.Cmd); err != nil {
+				fmt.Fprintf(s.Stderr, "warning: %v\n", err)
+			}
 		}
 	}
 
