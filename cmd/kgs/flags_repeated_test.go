@@ -22,6 +22,8 @@ func TestARepeatedFlagDropsNoValue(t *testing.T) {
 		"keys take --keyspace a -n 2 --keyspace b":                                "keyspace",
 		"keyspace create a --alphabet hex --length 9 --blocklist a --blocklist b": "blocklist",
 		"links --domain a.example delete --all --yes --domain b.example":          "domain",
+		"keyspace update a --floor 5000 --floor 100":                              "floor",
+		"links update k --title t --if-version 1 --if-version 2":                  "if-version",
 		"links list --owner a --owner b":                                          "owner",
 		"visits top --tag a --tag b":                                              "tag",
 	} {

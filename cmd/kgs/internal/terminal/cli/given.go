@@ -13,13 +13,13 @@ import (
 // says how to do something, whose value a script may override. But with 'codes revoke --take A --take B', A
 // would stay valid. So a repeated flag is refused, unless it is listed here or its value is a Collector.
 var (
-	// Numbers and switches choose nothing, and lists keep all their values.
-	repeatableTypes = []string{"bool", "boolfunc", "int", "uint", "uint64", "float64", "duration", "stringSlice", "stringArray"}
+	// Counts and switches choose nothing, and lists keep all their values. A uint64 may be a floor or a version.
+	repeatableTypes = []string{"bool", "boolfunc", "int", "uint", "float64", "duration", "stringSlice", "stringArray"}
 
 	overridableFlags = []string{
 		"token", "token-file", "ca", "s3-endpoint", "s3-region", // the connection
 		"format", "tz", "order", "by", "advice", // the output
-		"title", "ttl", "expires-at", "not-before", // properties of what the command creates or changes
+		"title", "ttl", "expires-at", "not-before", "uses", "max-links", // properties of what the command creates or changes
 	}
 )
 
