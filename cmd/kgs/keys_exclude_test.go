@@ -70,6 +70,11 @@ func TestExcludeAsksForTheKeyspaceIfTheKeysFitTwo(t *testing.T) {
 	wantRun(t, cli.ExitLocal, "keys exclude --skip-invalid "+numbers, "add --keyspace orders, or --keyspace default")
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace default "+numbers, "keyspace default new 2")
 	wantRun(t, cli.ExitOK, "keys exclude "+clitest.WriteFile(t, "9KrSOU\nZDDlP5\n083311\n"), "keyspace default new 3")
+
+	// No other key space fits half of this file.
+	wantRun(t, cli.ExitOK, "keyspace create invoices --alphabet digits --length 7 --standalone")
+	mixed := clitest.WriteFile(t, strings.Repeat("9KrSOU\nZDDlP5\naB3xYz\nx7Kp2Q\n446124\n770152\n4461240\n", 5))
+	wantRun(t, cli.ExitLocal, "keys exclude "+mixed, "add --keyspace orders")
 }
 
 // Only the cluster knows whether words are a code.

@@ -1,8 +1,10 @@
 package exclude
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/keyfile"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -14,6 +16,7 @@ import (
 type rivals struct {
 	own    keyfile.Form
 	keys   int // of the file so far that fit own
+	shared int // of those, the keys that also fit one of others
 	others []rival
 }
 
@@ -39,30 +42,43 @@ func findRivals(ctx context.Context, s *remote.Session, own client.Keyspace, o o
 	return r, err
 }
 
-// check counts further keys. It returns an error if at least half of all keys so far also fit another
-// key space. A few do by chance: one random key of "default" in 200 has only capital letters.
+// check counts further keys. It returns an error if more of all keys so far fit another key space than
+// chance explains. One random key of "default" in 200 has only capital letters, for example.
 func (r *rivals) check(keys []string) error {
 	if len(r.others) == 0 {
 		return nil
 	}
 
 	for _, key := range keys {
-		if !r.own.Accepts(key) {
-			continue
-		}
-
-		r.keys++
-		for i := range r.others {
-			if r.others[i].form.Accepts(key) {
-				r.others[i].keys++
-			}
+		if r.own.Accepts(key) {
+			r.add(key)
 		}
 	}
 
-	for _, other := range r.others {
-		if other.keys > 0 && 2*other.keys >= r.keys {
-			return fmt.Errorf(`the keys fit both "default" and %q: add --keyspace %[1]s, or --keyspace default`, other.name)
+	isHalf := r.shared > 0 && 2*r.shared >= r.keys
+	if !isHalf && r.shared <= fewKeys+r.keys/10 {
+		return nil
+	}
+
+	likeliest := slices.MaxFunc(r.others, func(a, b rival) int { return cmp.Compare(a.keys, b.keys) })
+	return fmt.Errorf(`the keys fit both "default" and %q: add --keyspace %[1]s, or --keyspace default`, likeliest.name)
+}
+
+// fewKeys may fit another key space by chance in a short file, in addition to a tenth of its keys.
+const fewKeys = 3
+
+// add counts a key that fits the key space "default".
+func (r *rivals) add(key string) {
+	isShared := false
+	for i := range r.others {
+		if r.others[i].form.Accepts(key) {
+			r.others[i].keys++
+			isShared = true
 		}
 	}
-	return nil
+
+	r.keys++
+	if isShared {
+		r.shared++
+	}
 }

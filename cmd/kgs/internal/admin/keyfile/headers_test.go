@@ -82,6 +82,11 @@ func TestALineWithAKeyInItIsNoHeader(t *testing.T) {
 	}{
 		{pins, "446124 (refunded)", "770152"},
 		{pins, "refunded order 446124", "770152"},
+		{pins, "Nr446124 storniert", "770152"},
+		{pins, "446,124 was refunded", "770152"},
+		{pins, "refunded 446 124", "770152"},
+		{orders, "446124 refunded", "O-770152"},
+		{gifts, "g-abcdefgh lost", "G-ABCD2346"},
 		{orders, "o-446124 was refunded", "O-770152"},
 		{letters, "qwertz", "QUCAVL"},
 		{letters, "qwertz (used)", "QUCAVL"},
