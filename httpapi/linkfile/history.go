@@ -129,7 +129,7 @@ var errNoVisits = errors.New("the link has a visit limit, but the row does not s
 	"add a column visits, with 0 for an unused link")
 
 // hidesVisits reports whether a row is the record of a link that has existed, but lacks its visits.
-// The row of any other table describes a new link.
+// A row of any other table describes a new link, unless it has a key and a date of creation.
 func (d *draft) hidesVisits() bool {
 	c := d.c
 	if c.product != generic {
@@ -139,8 +139,9 @@ func (d *draft) hidesVisits() bool {
 
 	// An export of kgs leaves out a zero. A table that changes existing links leaves their visits alone.
 	isCutExport := c.export && !c.has(fieldVisits) && (!c.typed || d.m.isIgnored(fieldVisits))
+	isDatedRecord := !c.export && d.link.Alias != "" && !d.past.created.IsZero() && !c.has(fieldVisits) && !c.has(fieldTotal)
 	wasNeverVisited := c.has(fieldTotal) && d.past.total == 0
-	return isCutExport && !wasNeverVisited && d.m.DomainAt == nil
+	return (isCutExport || isDatedRecord) && !wasNeverVisited && d.m.DomainAt == nil
 }
 
 // history returns the history of the link, without its authors.

@@ -198,6 +198,8 @@ func TestOutcomes(t *testing.T) {
 		{"short_code,original_url,max_visits,visits\nk,https://a.test/,1,NULL\n", admin, "refused: " + errNoVisits.Error()},
 		{"short_code,original_url,max_visits,visits\nk,https://a.test/,1,0\n", Options{}, `"max_visits":1`},
 		{"key,url,alias,max_visits\nk,https://a.test/,true,1\n", admin, "refused: " + errNoVisits.Error()},
+		{"alias,url,max_visits,created_at\nk,https://a.test/,1,2026-01-05\n", Options{}, "refused: " + errNoVisits.Error()},
+		{"alias,url,max_visits,created_at,visits\nk,https://a.test/,1,2026-01-05,0\n", Options{}, `"max_visits":1`},
 		{"alias,url,max_visits\nk,https://a.test/,1\n", admin, `"max_visits":1`},
 		{"url,disabled\nhttps://a.test/,✓\n", Options{}, `"paused":true}`},
 		{"url,active\nhttps://a.test/,x\n", Options{}, `refused: active "x": ` + errFlag.Error()},
