@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -58,6 +59,10 @@ func TestAddingADomainSparesTheHostsOfShortURLs(t *testing.T) {
 		// This server has not seen the short URL.
 		check.Contains(t, add(guarded, "go.example"), refused)
 		check.False(t, strings.Contains(add(guarded, "early.example"), refused), "a domain that exists needs a base URL")
+
+		// Neither has this one, which serves the public through a proxy on its machine.
+		proxied := serverWith(t, Config{Service: node, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
+		check.Contains(t, add(proxied, "go.example"), refused)
 
 		named := serverWith(t, Config{Service: node, Auth: true, BaseURL: "https://go.example"})
 		check.Contains(t, add(named, "go.example"), refused)

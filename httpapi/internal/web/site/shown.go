@@ -39,13 +39,14 @@ func (h *shownHosts) mayHave(name string) bool {
 //
 // Without a base URL, each client gets short URLs under the host that it has used, at any node. So any host
 // may be in use. The exception is a cluster that somebody tries out: it needs no tokens (guarded is false),
-// and r has arrived over the loopback interface. There only the hosts count that this process has sent.
+// expects no proxy, and r has arrived over the loopback interface. There only the hosts count that this
+// process has sent.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false
 	}
 
 	local, isTCP := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	isTrial := !guarded && (!isTCP || local.IP.IsLoopback())
+	isTrial := !guarded && len(s.trusted) == 0 && (!isTCP || local.IP.IsLoopback())
 	return !isTrial || s.shown.mayHave(name)
 }
