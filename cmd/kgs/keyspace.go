@@ -259,11 +259,7 @@ that look like a name or a range, write chars: before them.`,
 			noteDryRun(s.Stderr, made)
 			return made, nil
 		}
-		if made.Redeemable && !made.Restricted && !k.Unrestricted { // it has existed before
-			restrict := s.Connection.Command(shelltext.KeyspaceCommand("update", made.Name, "--restricted"))
-			fmt.Fprintf(s.Stderr, "note: every token and person with the role keys, write or editor can issue codes and undo redemptions; "+
-				"to prevent that, run '%s'\n", restrict)
-		}
+		noteKeptSettings(s, k, made)
 		if err == nil && k.Restricted {
 			warnIfNoTokens(ctx, s)
 		}
@@ -386,4 +382,22 @@ func keyspaceCompletions(spaces []client.Keyspace) (names []cobra.Completion) {
 func addKeyspaceFlag(f *remote.Flags, cmd *cobra.Command, into *string) {
 	cmd.Flags().StringVar(into, "keyspace", "", "`NAME` of the key space (default \"default\")")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
+}
+
+// noteKeptSettings tells the user where a key space that has existed before is more or less open than a new
+// one would be. That is no error, because a set-up script must succeed again.
+func noteKeptSettings(s *remote.Session, wanted client.NewKeyspace, has client.Keyspace) {
+	note := func(text, flag string) {
+		fmt.Fprintf(s.Stderr, "note: %s, run '%s'\n", text, s.Connection.Command(shelltext.KeyspaceCommand("update", has.Name, flag)))
+	}
+
+	if has.Redeemable && !has.Restricted && !wanted.Unrestricted {
+		note("every token and person with the role keys, write or editor can issue codes and undo redemptions; to prevent that", "--restricted")
+	}
+	if has.Restricted && wanted.Unrestricted {
+		note("the key space exists, and stays restricted; to open it", "--restricted=false")
+	}
+	if (has.RequireReceipt || has.WritersNeedReceipt) && wanted.OptionalReceipt {
+		note("the key space exists, and still requires receipts; to end that", "--require-receipt=false")
+	}
 }

@@ -71,6 +71,17 @@ func TestKeyspaceCreateStandalone(t *testing.T) {
 	wantRun(t, cli.ExitOK, create+" --standalone", "standalone its keys get no links")
 }
 
+func TestKeyspaceCreateSaysThatAProtectionStays(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	for create, flag := range map[string]string{
+		"keyspace create gifts --alphabet hex --length 20 --prefix G- --redeemable": "--restricted=false",
+		"keyspace create print --alphabet hex --length 9 --prefix P-":               "--require-receipt=false",
+	} {
+		wantRun(t, cli.ExitOK, create)
+		wantRun(t, cli.ExitOK, create+" "+flag, "the key space exists", flag)
+	}
+}
+
 func TestRestrictedWithoutTokens(t *testing.T) {
 	const space = `{"name":"gifts","restricted":true}`
 	for _, auth := range []bool{false, true} {
