@@ -1,12 +1,13 @@
 # A cluster of three containers on one machine, with TLS and tokens, from the
-# repository's root (the nodes run as user 65532, and read their keys):
-#   kgs tls init --dir deploy/tls --nodes n1,n2,n3 && sudo chown 65532 deploy/tls/n?.key
+# repository's root:
+#   kgs tls init --dir deploy/tls --nodes n1,n2,n3
 #   [ -s deploy/tls/admin.token ] || kgs token generate >deploy/tls/admin.token
-#   chmod 644 deploy/tls/admin.token
+#   chmod 700 deploy/tls && chmod 644 deploy/tls/*.crt deploy/tls/n?.key deploy/tls/admin.token
 #   echo ADMIN_TOKEN_FILE=tls/admin.token >>deploy/.env
 #   docker compose -f deploy/compose.yaml up --build
-# Only you can open deploy/tls, so other users cannot read the token. Without ADMIN_TOKEN_FILE,
-# the first leader creates one, and logs where it is.
+# The nodes run as another user, so they need the chmod, also for renewed certificates. Other users
+# of this machine cannot open deploy/tls. Without ADMIN_TOKEN_FILE, the first leader creates a token,
+# and logs where it is.
 # Nodes answer on https ports 8080, 8081 and 8082 of this machine only. To be their admin:
 #   export KGS_TOKEN_FILE=deploy/tls/admin.token KGS_CA=deploy/tls/ca.crt
 # Nodes with new volumes serve nothing until an admin acts. If they replace a cluster that has lost

@@ -43,12 +43,18 @@ groups:
             the nodes; the log of each says why it exited.
 
       - alert: KgsNodeDown
-        expr: up{job="kgs"} == 0
+        # A pod that waits for a machine has no address, and so no series. The last branch finds that, and
+        # the second keeps the pod's own alert until the last one fires.
+        expr: >-
+          up{job="kgs"} == 0
+          or last_over_time(up{job="kgs"}[3m]) == 0
+            and on (job) count by (job) (up{job="kgs"}) < max by (job) (kgs_voters{job="kgs"})
+          or count by (job) (up{job="kgs"}) < max by (job) (kgs_voters{job="kgs"})
         for: 1m
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnodedown
-          summary: "{{ $labels.instance }} does not answer"
+          summary: '{{ or $labels.instance "A voter that is no target of Prometheus" }} does not answer'
           description: >-
             Start it again; its log says why it exited. Until then, a cluster of three cannot lose another node. If its disk is
             gone, run 'kgs cluster replace ID', and start it with an empty data directory and --join. If a recovery has

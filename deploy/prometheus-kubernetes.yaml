@@ -13,6 +13,7 @@ scrape_configs:
       credentials_file: kgs.token
     kubernetes_sd_configs:
       - role: pod
+        namespaces: {names: [kgs]} # only one cluster's: pods of the same name would share their series
         selectors: [{role: pod, label: app=kgs}]
     relabel_configs:
       - {source_labels: [__meta_kubernetes_pod_container_port_name], regex: http, action: keep}

@@ -10,15 +10,38 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // A new block of commands in these files needs a test in test/real/vm.
 func TestAllProceduresRun(t *testing.T) {
-	for file, tested := range map[string]int{"compose.yaml": 5, "kubernetes.yaml": 0, "kgs.service": 5} {
+	for file, tested := range map[string]int{"compose.yaml": 6, "kubernetes.yaml": 0, "kgs.service": 6} {
 		if found := commandBlock.FindAllString(deployed(t, file), -1); len(found) != tested {
 			t.Errorf("%s has %d blocks of commands, and %d are tested: %q", file, len(found), tested, found)
+		}
+	}
+}
+
+// Compose mounts each secret with its owner and mode. Under rootless Docker, nobody knows the nodes' user.
+func TestComposeSecretsAreReadableOnlyForTheNodes(t *testing.T) {
+	t.Parallel()
+	commands, _, _ := strings.Cut(procedure(t, "compose.yaml", "with TLS and tokens"), "docker ")
+
+	for _, umask := range []string{"022", "077"} {
+		dir := t.TempDir()
+		runIn(t, dir, "set -e; umask "+umask+"; mkdir -p deploy/tls\n"+commands)
+		mode := func(name string) os.FileMode {
+			return check.Must(os.Stat(filepath.Join(dir, "admin/deploy/tls", name))).Mode().Perm()
+		}
+
+		check.Equal(t, mode("."), 0o700)
+		check.Equal(t, mode("ca.key"), 0o600)
+		for name := range strings.FieldsSeq("admin.token ca.crt n1.crt n1.key n2.crt n2.key n3.crt n3.key") {
+			if got := mode(name); got != 0o644 {
+				t.Errorf("with umask %s, %s has the mode %v, want 644", umask, name, got)
+			}
 		}
 	}
 }

@@ -59,8 +59,9 @@ func testCompose(g *guest) {
 	g.loadImage()
 	g.install() // for the admin's commands
 	g.write("deploy/compose.yaml", read(g.t, "deploy/compose.yaml"))
-	// The build would need a registry.
-	g.run(strings.Replace(procedure(g.t, "compose.yaml", "with TLS and tokens"), "--build", "--no-build -d", 1))
+	// The build would need a registry. With this umask, only the commands can make the secrets readable.
+	g.run("umask 077\n" + strings.Replace(procedure(g.t, "compose.yaml", "with TLS and tokens"), "--build", "--no-build -d", 1))
+	g.expect("stat -c %a deploy/tls deploy/tls/ca.key", "^700\n600$")
 
 	g.env = procedure(g.t, "compose.yaml", "To be their admin")
 	g.await(healthy + "3")

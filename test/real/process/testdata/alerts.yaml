@@ -83,3 +83,25 @@ tests:
       - expr: group by (instance) (ALERTS{alertname="KgsNodeOpen", alertstate="firing"})
         eval_time: 16m
         exp_samples: [{labels: '{instance="n1"}', value: 1}]
+
+  - name: the pod of a dead voter becomes pending, and runs again later
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kgs", instance="n1"}', values: 1x20}
+      - {series: 'up{job="kgs", instance="n2"}', values: 1x20}
+      - {series: 'up{job="kgs", instance="n3"}', values: 1 0 0 0 stale _x10 1x5}
+      - {series: 'kgs_voters{job="kgs", instance="n1"}', values: 3x20}
+    promql_expr_test:
+      - expr: min_over_time((count(ALERTS{alertname="KgsNodeDown", alertstate="firing"}) or vector(0))[11m:10s])
+        eval_time: 14m
+        exp_samples: [{labels: '{}', value: 1}]
+      - {expr: 'ALERTS{alertname="KgsNodeDown"}', eval_time: 16m, exp_samples: []}
+
+  - name: a node is removed from the cluster and from the targets
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kgs", instance="n1"}', values: 1x10}
+      - {series: 'up{job="kgs", instance="n2"}', values: 1 0 stale}
+      - {series: 'kgs_voters{job="kgs", instance="n1"}', values: 2 1x9}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="KgsNodeDown", alertstate="firing"}[10m])', eval_time: 10m, exp_samples: []}

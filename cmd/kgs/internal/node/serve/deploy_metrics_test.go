@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // foreignMetrics come from Prometheus and Go, and are used in deploy/.
@@ -88,6 +90,21 @@ func TestScrapes(t *testing.T) {
 		}
 		deployed(t, config.RuleFiles[0])
 	}
+}
+
+// Instances are named after their pods, and each cluster has a pod kgs-0.
+func TestScrapeKeepsToTheNamespaceOfTheGuide(t *testing.T) {
+	config := decodeYAML[struct {
+		ScrapeConfigs []struct {
+			Discovery []struct {
+				Namespaces struct{ Names []string }
+			} `yaml:"kubernetes_sd_configs"`
+		} `yaml:"scrape_configs"`
+	}](t, "prometheus-kubernetes.yaml", false)[0]
+
+	names := config.ScrapeConfigs[0].Discovery[0].Namespaces.Names
+	check.Equal(t, len(names), 1)
+	check.Contains(t, string(deployed(t, "../docs/guides/kubernetes.md")), "kubectl create namespace "+names[0]+"\n")
 }
 
 func TestDashboard(t *testing.T) {

@@ -308,6 +308,21 @@ func TestPackagedSettings(t *testing.T) {
 	}
 }
 
+// Without a base URL, the short URLs of a cluster have the address of one node.
+func TestGuidesForServersOfferABaseURL(t *testing.T) {
+	setting := regexp.MustCompile(`base-url: https://[\w.]+`)
+	for _, guide := range []string{"private-cluster.md", "shortener.md", "kubernetes.md"} {
+		line := setting.Find(deployed(t, "../docs/guides/"+guide))
+		if line == nil {
+			t.Fatalf("%s has no settings with base-url", guide)
+		}
+
+		config := clitest.WriteFile(t, "node-id: n1\ninitial-cluster: n1=127.0.0.1:9080\nauth: on\n"+string(line))
+		node := asServe(t, []string{"serve", "--data-dir=/var/lib/kgs", "--config=" + config}, nil)
+		check.Equal(t, node["base-url"], "https://s.example.com")
+	}
+}
+
 // TestKGSNamesInDeploy: all mentioned settings exist.
 func TestKGSNamesInDeploy(t *testing.T) {
 	known := append([]string{"KGS_UPDATE", permanentExitVariable}, clientSettings...)
