@@ -44,8 +44,8 @@ func TestRestoreWarnsBeforeItAsks(t *testing.T) {
 	check.Equal(t, kgs.RunIO(t.Context(), args, s.TTY, s.TTY, s.TTY), cli.ExitLocal)
 
 	before, _, asked := strings.Cut(s.Close(), "[y/N]")
-	if !asked || !strings.Contains(before, endsOrders) {
-		t.Errorf("got %q, want %q and then the question", before, endsOrders)
+	if !asked || !strings.Contains(before, suspendsOrders) {
+		t.Errorf("got %q, want %q and then the question", before, suspendsOrders)
 	}
 }
 
