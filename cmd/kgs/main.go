@@ -52,9 +52,6 @@ var changeLinks = []string{
 	"links import", "links restore", "tags rename", "tags delete", "snapshot restore",
 }
 
-// takeSettings are the commands that run nodes or load. Wrappers override their flags by repeating them.
-var takeSettings = []string{"serve", "dev", "config", "bench"}
-
 func main() {
 	root := newRoot()
 	cmd, _, _ := root.Find(os.Args[1:]) // cli.Run reports errors
@@ -175,11 +172,6 @@ First steps:
 	for _, path := range changeLinks {
 		cmd, _, _ := root.Find(strings.Fields(path))
 		cli.RunToEnd(cmd)
-	}
-
-	for _, path := range takeSettings {
-		cmd, _, _ := root.Find(strings.Fields(path))
-		cli.AllowOverrides(cmd)
 	}
 
 	addAliases(root)

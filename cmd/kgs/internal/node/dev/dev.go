@@ -95,7 +95,7 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 	flags.IntVar(&c.memoryMiB, "memory-mib", 0, "memory of all nodes together in MiB (default: as for one node of 'kgs serve')")
 	settings.AuthFlag(flags, &c.auth)
 	as.Register(flags)
-	return cmd
+	return cli.AllowOverrides(cmd)
 }
 
 // chooseMemory takes the budget from the flag, the environment or the machine.

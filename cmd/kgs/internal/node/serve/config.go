@@ -17,7 +17,7 @@ import (
 
 // NewConfigCommand returns 'kgs config'.
 func NewConfigCommand() *cobra.Command {
-	return cli.NewGroup("config", "Show the settings of a node", newConfigPrint())
+	return cli.AllowOverrides(cli.NewGroup("config", "Show the settings of a node", newConfigPrint()))
 }
 
 func newConfigPrint() *cobra.Command {

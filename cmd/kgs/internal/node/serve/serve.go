@@ -123,7 +123,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return inWantedLogFormat(cmd, wrongSetting(cmd.Parent().FlagErrorFunc()(cmd, err)))
 	})
-	return cmd
+	return cli.AllowOverrides(cmd)
 }
 
 // process is one run of 'kgs serve'.

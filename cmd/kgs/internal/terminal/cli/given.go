@@ -32,12 +32,13 @@ type Collector interface {
 const settingsKey = "settings"
 
 // AllowOverrides marks a command or a group whose flags are all settings, so that the last value of each
-// counts.
-func AllowOverrides(cmd *cobra.Command) {
+// counts: wrappers override the flags of a node or of a load by repeating them. It returns cmd.
+func AllowOverrides(cmd *cobra.Command) *cobra.Command {
 	if cmd.Annotations == nil {
 		cmd.Annotations = map[string]string{}
 	}
 	cmd.Annotations[settingsKey] = "true"
+	return cmd
 }
 
 // checkGiven returns a usage error if the command would drop or change a value that args give to a flag. It
