@@ -22,11 +22,8 @@ type CodeTerms struct {
 // Codes returns the reader of a redeemable key space, once this node is as up to date as level requires. Get
 // a new reader for each request: a reader does not know the longer keys of a key space that grows later.
 func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeReader, error) {
-	if err := n.CatchUp(ctx, level); err != nil {
+	if err := n.catchUpIfInitialized(ctx, level); err != nil {
 		return nil, err
-	}
-	if n.machine.Uninitialized() {
-		return nil, ErrNotInitialized
 	}
 	return n.machine.Codes(space)
 }

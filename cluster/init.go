@@ -26,6 +26,18 @@ func (n *Node) Init(ctx context.Context, idem *pb.IdempotencyKey) Outcome {
 	return outcome
 }
 
+// catchUpIfInitialized is CatchUp for a read that an uninitialized cluster must refuse. If that cluster replaces
+// a lost one, "no such link" and an empty list are wrong answers.
+func (n *Node) catchUpIfInitialized(ctx context.Context, level Level) error {
+	if err := n.CatchUp(ctx, level); err != nil {
+		return err
+	}
+	if n.machine.Uninitialized() {
+		return ErrNotInitialized
+	}
+	return nil
+}
+
 // CheckInitialized returns ErrNotInitialized while the cluster waits for [Node.Init] or a restore. It answers
 // from memory once this node knows that the cluster is initialized.
 func (n *Node) CheckInitialized(ctx context.Context) error {

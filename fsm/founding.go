@@ -60,10 +60,11 @@ func (m *Machine) Initialized() bool {
 // NeedsInit reports whether the leader of an uninitialized cluster must refuse a client's command.
 //
 // People may sign in and out meanwhile, so that the web UI can tell them what to do. A node may create an admin
-// token for 'kgs token recover', because an init and a restore need one.
+// token for 'kgs token recover', because an init and a restore need one. And if a recovery has lost the
+// entry with Initialize, the nodes that it left behind may report the keys that they have issued.
 func NeedsInit(cmd *pb.Command) bool {
 	switch op := cmd.Op.(type) {
-	case *pb.Command_Initialize, *pb.Command_RestoreBackup:
+	case *pb.Command_Initialize, *pb.Command_RestoreBackup, *pb.Command_BurnKeys:
 		return false
 	case *pb.Command_CreateToken:
 		isSession := op.CreateToken.GetPerson() != ""

@@ -2,11 +2,13 @@ package membership
 
 import (
 	"bytes"
+	"io"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
@@ -32,6 +34,14 @@ func wantNoService(t *testing.T, c *harness.Cluster) {
 		check.ErrorIs(t, harness.Create(ctx, n, harness.LinkTo(url), nil).Err, cluster.ErrNotInitialized)
 		check.ErrorIs(t, harness.Create(ctx, n, harness.AliasTo("golang", url), nil).Err, cluster.ErrNotInitialized)
 		_, _, err := n.Link(ctx, cluster.Local, "golang")
+		check.ErrorIs(t, err, cluster.ErrNotInitialized)
+		check.ErrorIs(t, n.FindLinks(ctx, []string{"golang"}, func(int, string, *pb.Link) {}), cluster.ErrNotInitialized)
+		_, err = n.List(ctx, cluster.Local, fsm.ListQuery{Limit: 1})
+		check.ErrorIs(t, err, cluster.ErrNotInitialized)
+		check.ErrorIs(t, n.Backup(ctx, io.Discard), cluster.ErrNotInitialized)
+
+		// The leader pauses for a floor, so this command takes another path than other writes.
+		_, err = n.UpdateKeyspace(ctx, &pb.UpdateKeyspace{Keyspace: fsm.DefaultKeyspace, Floor: 1000}, nil)
 		check.ErrorIs(t, err, cluster.ErrNotInitialized)
 	}
 }
@@ -120,8 +130,16 @@ func TestARestoreAfterAMistakenInit(t *testing.T) {
 				backup, _ := backupOfALostCluster(t)
 				c := harness.Start(t, 1, withoutAutoInit)
 				check.NoError(t, c.Node("n1").Init(harness.Patient(t), nil).Err)
+
+				// These requests look into the leader's buffer, but ask for no key.
+				n, ctx := c.Node("n1"), harness.Patient(t)
+				_, outcome := n.ExcludeKeys(ctx, "", []string{"abcdef"}, cluster.ExcludeOptions{DryRun: true}, nil)
+				check.NoError(t, outcome.Err)
+				guessed := &pb.CreateLink{TakenKey: "abcdef", Link: &pb.Link{Url: "https://go.dev/"}}
+				check.ErrorIs(t, harness.Create(ctx, n, guessed, nil).Err, fsm.ErrKeyNotTaken)
+
 				if takesKey {
-					harness.MustTake(t, c.Node("n1"), 1)
+					harness.MustTake(t, n, 1)
 				}
 
 				// A crash loses the leader's buffer, so the log alone must show whether a key was issued.

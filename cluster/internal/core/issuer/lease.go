@@ -20,6 +20,15 @@ const fillRetry = 50 * time.Millisecond
 
 // fill keeps the buffer filled while this node leads in term.
 func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) {
+	// A request that takes no key can open the buffer too, such as the dry run of an exclusion.
+	if is.awaitsFirstRequest(space) {
+		select {
+		case <-b.RefillDue:
+		case <-ctx.Done():
+			return
+		}
+	}
+
 	// Check even an idle buffer once a second, so that its target size follows the demand.
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

@@ -28,7 +28,7 @@ func (l *Leader) admit(cmd *pb.Command, size int) error {
 		return err
 	}
 
-	if l.Machine.Uninitialized() && fsm.NeedsInit(cmd) {
+	if l.lacksInit(cmd) {
 		return failure.ErrNotInitialized
 	}
 
@@ -47,6 +47,11 @@ func (l *Leader) admit(cmd *pb.Command, size int) error {
 		return fmt.Errorf("%w: a command of %d bytes", failure.ErrRefused, size)
 	}
 	return nil
+}
+
+// lacksInit reports whether the command must wait until the cluster is initialized.
+func (l *Leader) lacksInit(cmd *pb.Command) bool {
+	return l.Machine.Uninitialized() && fsm.NeedsInit(cmd)
 }
 
 // hasInvalidToken reports whether the command names a token that was revoked or has expired.

@@ -31,6 +31,7 @@ type Node interface {
 	Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error)
 	CancelRestore(ctx context.Context, id string) (found bool, err error)
 	Backup(ctx context.Context, w io.Writer) error
+	BackupHeader(ctx context.Context, w io.Writer) error
 	RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error)
 }
 
@@ -52,7 +53,7 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 	switch only := c.QueryParam("only"); only {
 	case "":
 	case "header":
-		write = h.writeHeader
+		write = h.Node.BackupHeader
 	default:
 		return problem.Invalidf("only is %.40q; want header", only)
 	}
