@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,10 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
-	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 func newKeyspace() *cobra.Command {
@@ -298,16 +295,6 @@ func noteDryRun(w io.Writer, k client.Keyspace) {
 	fmt.Fprintf(w, "dry run: %s was not created; the examples only show its form\n", k.Name)
 }
 
-var (
-	// wordsComment matches a comment. A # within a word, as in sh#t, ends only that word, because a
-	// whole list may be one line.
-	wordsComment = lazy.Regexp(`(^|\s)#.*`)
-	// jsonObject matches the start of an object, unless it is in a comment.
-	jsonObject = lazy.Regexp(`(?m)^[^#\n]*\{\s*("[^"]*"|'[^']*'|\w+)\s*:`)
-	// bareWord matches a word without spaces or markup.
-	bareWord = lazy.Regexp(`^[^\s<>:|=]*[\pL\d][^\s<>:|=]*$`)
-)
-
 // readWords reads the file of --blocklist.
 func readWords(cmd *cobra.Command, path string) ([]string, error) {
 	file, _, err := cli.Open(cmd, path)
@@ -316,42 +303,9 @@ func readWords(cmd *cobra.Command, path string) ([]string, error) {
 	}
 	defer file.Close()
 
-	text, err := rowfile.Decode(file)
+	words, err := rowfile.Words(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	data, err := textfile.ReadAtMost(text, path, textfile.MaxSize)
-	if err != nil {
-		return nil, err
-	}
-
-	words, err := parseWords(string(data))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w: write one word per line, or a JSON array of strings", path, err)
-	}
-	return words, nil
-}
-
-// parseWords splits a text with one word per line. Public lists also come as JSON arrays, or with
-// commas between the words. Other formats would block nothing, and a blocklist cannot be changed.
-func parseWords(text string) (words []string, err error) {
-	if jsonObject().MatchString(text) {
-		return nil, errors.New("the file has JSON objects")
-	}
-
-	for line := range strings.Lines(text) {
-		line = wordsComment().ReplaceAllString(line, "")
-		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
-			word, _, _ = strings.Cut(word, "#")
-			word = strings.Trim(strings.TrimSpace(word), `"'[] `)
-			if word != "" {
-				words = append(words, word)
-			}
-		}
-	}
-
-	if len(words) > 0 && !slices.ContainsFunc(words, bareWord().MatchString) {
-		return nil, fmt.Errorf("no entry is a single word; the first is %.40q", words[0])
 	}
 	return words, nil
 }

@@ -28,7 +28,7 @@ func hasURL(text []byte) bool { return bytes.Contains(text, []byte(":/")) && sch
 
 // hasCells reports whether the lines are table rows, with any separator.
 func hasCells(lines [][]byte) bool {
-	return len(lines) > 0 && slices.ContainsFunc([]byte(commas), func(comma byte) bool { return isTable(lines, comma) })
+	return len(lines) > 0 && slices.ContainsFunc([]byte(rowfile.Separators), func(comma byte) bool { return isTable(lines, comma) })
 }
 
 // isTable reports whether the lines are table rows with this separator, and not URLs that
@@ -42,7 +42,7 @@ func isTable(lines [][]byte, comma byte) bool {
 		case 1:
 			perhaps++
 		default:
-			if line[len(line)-1] == comma {
+			if bytes.HasSuffix(line, []byte{comma}) {
 				padded++
 			}
 		}

@@ -81,23 +81,17 @@ func (d *draft) timeIn(column int, cell string) (time.Time, error) {
 	return timeOf(text)
 }
 
-// cellsAhead returns the cells of a column in the rows that follow. A pipe cannot be read twice, so the
-// rows wait in memory, up to maxHeld bytes.
+// cellsAhead returns the cells of a column in the rows that follow, up to maxHeld bytes of rows.
 func (t *tableRows) cellsAhead(column int) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		d := t.Dialect.Fresh() // the current row still needs its cells
-		for next, size := 0, 0; size < maxHeld && t.records.Peek(next).Err == nil; {
-			record, lines := t.records.PeekRecordAt(next, &d)
-			next += max(lines, 1)
-			size += len(record) + lineBytes
+	if t.reasons {
+		column++
+	}
 
-			cells, _ := d.Split(t.withoutReason(record))
+	return func(yield func(string) bool) {
+		for cells := range t.Ahead(maxHeld) {
 			if column < len(cells) && !yield(cells[column]) {
 				return
 			}
 		}
 	}
 }
-
-// lineBytes is roughly the memory of a line besides its text.
-const lineBytes = 64

@@ -2,7 +2,7 @@ package linkfile
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -12,99 +12,28 @@ import (
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
-const commas = rowfile.Separators
-
-// preview contains the lines at the start of a text, without blank ones.
-type preview struct {
-	lines [][]byte
-	at    []int // number of lines before each, including blank ones
-}
-
-func newPreview(start []byte) (p preview) {
-	at := 0
-	for line := range bytes.Lines(start) {
-		line = bytes.TrimRight(line, blanks)
-		if len(line) > 0 {
-			p.lines, p.at = append(p.lines, line), append(p.at, at)
-		}
-		at++
-	}
-	return p
-}
-
-// from returns the preview without its first n lines.
-func (p preview) from(n int) preview { return preview{p.lines[n:], p.at[n:]} }
-
-// records returns the table rows from a line on. A quoted cell can span several lines.
-func (p preview) records(from int, comma byte) (records [][]byte) {
-	for i := from; i < len(p.lines); i++ {
-		last := p.recordEnd(i, comma)
-		records = append(records, bytes.Join(p.lines[i:last+1], []byte("\n")))
-		i = last
-	}
-	return records
-}
-
-// recordEnd returns the last line of the row that starts in a line.
-func (p preview) recordEnd(first int, comma byte) int {
-	quotes := rowfile.Quoting{Comma: comma}
-	for last := first; last < len(p.lines); last++ {
-		if !quotes.Feed(p.lines[last]) {
-			return last
-		}
-	}
-	return first // a stray quote: the line is a row of its own
-}
-
 // openText reads a text as a table if it is one, and otherwise as a list of URLs.
 func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
-	p, try := newPreview(start), commas
-	if m.Format == "urls" && !bytes.Equal(p.lines[0], bytes.TrimSpace(urlList{}.Header())) {
+	p := rowfile.NewPreview(start, l.Number+1)
+	if m.Format == "urls" && !bytes.Equal(p.Lines[0], bytes.TrimSpace(urlList{}.Header())) {
 		return urlList{m: m, lines: l, exact: true}, m.checkNames()
 	}
-	if sep, found := bytes.CutPrefix(p.lines[0], []byte("sep=")); found && len(sep) == 1 && len(p.lines) > 1 { // written by Excel
-		p, try = p.from(1), string(sep)
-	}
 
-	header, above := m.findHeader(p, try)
-	paddedHeader := header
-	padding := header.padding(p)
-	if padding == "" && (header == nil || !header.isSure()) {
-		padding = m.quotedPadding(p, try)
-	}
-	if padding != "" {
-		p = p.withoutPadding(padding)
-		header, above = m.findHeader(p, try)
-	}
-
-	first := 0
-	if header != nil {
-		first = header.first
-	}
-	t, skip, err := m.findTable(p, try, header)
-	if header != nil && header.layout == t {
-		if err := m.checkSkipped(p, l.Number, header, above); err != nil {
-			return nil, err
-		}
-	}
+	t, err := m.findTable(p)
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", l.Number+p.at[first]+1, err)
+		return nil, err
 	}
 	if t == nil {
 		return m.openList(l, p)
 	}
 
-	for range skip {
-		l.Next()
-	}
-	if padding != "" {
-		t.padding = padding
-		m.note(fmt.Sprintf(notePadding, padding))
+	t.Padding = p.Padding
+	if t.Padding != "" {
+		m.note(fmt.Sprintf(notePadding, t.Padding))
 	}
 
-	t.findDialect(p)
+	t.findDialect(p.Lines)
 	t.rejected = t.reasons
-	t.Dialect = t.Dialect.Fresh()
 	t.pasted = m.mayBePasted(t.columns)
 	m.bind(t.columns)
 	if t.reasons {
@@ -112,12 +41,70 @@ func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 	}
 
 	rows := &tableRows{layout: *t, m: m}
-	rows.records = rowfile.Records{Lines: l, Clean: rows.clean}
+	rows.Start(l, t.firstLine)
 	m.cellsAhead = rows.cellsAhead
-	if padding != "" && paddedHeader != nil {
-		rows.padded = m.paddedRows(paddedHeader.layout, t)
+	if p.Padded != nil {
+		rows.padded = m.paddedRows(p.Padded, t)
 	}
 	return rows, m.checkColumns()
+}
+
+// meanings returns what the cells of a row mean if the row is the header.
+func (m *mapping) meanings(cells []string) []rowfile.Meaning {
+	t := m.layoutOf(&rowfile.Header{Names: cells})
+
+	meanings := make([]rowfile.Meaning, len(cells))
+	if t.reasons && t.has(fieldURL) {
+		meanings[0] = rowfile.Chosen
+	}
+	for i := range t.names {
+		meanings[len(cells)-len(t.names)+i] = m.meaningOf(t.columns, i)
+	}
+	return meanings
+}
+
+func (m *mapping) meaningOf(c *columns, column int) (meaning rowfile.Meaning) {
+	name := c.names[column]
+	if c.fields[column] == fieldURL {
+		meaning |= rowfile.Main
+	}
+	if startsURL().MatchString(name) {
+		meaning |= rowfile.Value
+	}
+
+	word := strings.ToLower(strings.Trim(name, spaces))
+	switch {
+	case word == "" || hasURL([]byte(word)):
+		return meaning
+	case c.about[column].chosen || c.about[column].ignored:
+		return meaning | rowfile.Known | rowfile.Chosen
+	case liveWords[word] || deadWords[word]: // "active" is more often a value than a name
+		return meaning
+	case c.fields[column] != "":
+		meaning |= rowfile.Known
+	}
+
+	if m.riskOf(name) != nil {
+		meaning |= rowfile.Risky
+	}
+	return meaning
+}
+
+// layoutOf returns the layout of the table below a header.
+func (m *mapping) layoutOf(h *rowfile.Header) *layout {
+	t := &layout{
+		Table:     rowfile.Table{Dialect: rowfile.Dialect{Comma: h.Comma}, Width: len(h.Names), IsWrapped: h.IsWrapped},
+		reasons:   len(h.Names) > 1 && normal(h.Names[0]) == reasonColumn,
+		firstLine: h.End + 1,
+	}
+	t.headerRow = bytes.Clone(t.withoutReason(h.Text))
+
+	names := h.Names
+	if t.reasons {
+		names = names[1:]
+	}
+	t.columns, _ = m.columnsOf(names, m.Format, false)
+	return t
 }
 
 // mayBePasted reports whether a person may have filled in the URLs of a table, rather than a program.
@@ -125,67 +112,68 @@ func (m *mapping) mayBePasted(c *columns) bool {
 	return c.product == generic && !c.exact && !c.has(fieldShort) && m.Format != "urls"
 }
 
-// findTable returns the layout of a table and the number of lines before its first row. It
-// returns a nil layout for a list of URLs, and an error if the text is a table that cannot be
-// read. header may be nil.
-func (m *mapping) findTable(p preview, try string, header *candidate) (t *layout, skip int, err error) {
-	var rows [][]byte
-	if header != nil {
-		rows = p.records(header.last+1, header.Comma)
-		if header.wrapped {
-			for i, row := range rows {
-				rows[i] = rowfile.Unquoted(row)
-			}
-		}
+// findTable returns the layout of a table. It returns nil for a list of URLs, and an error if the text is a
+// table that cannot be read.
+func (m *mapping) findTable(p *rowfile.Preview) (*layout, error) {
+	line := p.Number(0)
+	h := p.FindHeader(rowfile.Vocabulary{Meanings: m.meanings, IsData: hasURL})
+	if h == nil {
+		t, err := m.findHeadless(p)
+		return t, atLine(line, err)
 	}
 
-	namesURL := header != nil && header.has(fieldURL)
-	isNarrow := namesURL && header.isNarrow(rows)
-	if namesURL && !isNarrow {
-		return header.layout, p.at[header.last] + 1, m.checkTable(header.layout, rows)
+	t, rows := m.layoutOf(h), p.Below(h)
+	if t.has(fieldURL) && !t.isNarrow(rows) {
+		return t, cmp.Or(m.checkSkipped(h, t), atLine(h.Line, m.checkTable(t, rows)))
+	}
+	if !t.has(fieldURL) && m.Format == "" && heads(h, rows) && m.databaseTable(p) == nil {
+		err := m.findURLs(t, rows)
+		return t, cmp.Or(m.checkSkipped(h, t), atLine(h.Line, err))
 	}
 
-	if first := slices.IndexFunc(p.lines, hasURL); first == 0 ||
-		first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
-		if t := m.headless(p.lines[first], try, first > 0); t != nil {
-			return t, p.at[first], nil
-		}
-	}
-
-	switch {
-	case m.Format == "jsonl":
-		err = advise(errors.New("this is not JSON"), Advice{Option: "format", Value: m.Format, IsOff: true})
-	case m.Format != "":
-		err = advise(fmt.Errorf("the header row is missing: want %s", wanted[m.Format]),
-			Advice{When: "if the file has another format", Option: "format", Value: m.Format, IsOff: true})
-	case header != nil && !namesURL && header.heads(rows):
-		return header.layout, p.at[header.last] + 1, m.findURLs(header.layout, rows)
-	default:
-		t, err = m.guessTable(p, try)
-		skip = p.at[0]
-	}
-	if isNarrow && err != nil {
+	// The row is no header, but a title or a sentence.
+	headless, err := m.findHeadless(p)
+	if err != nil && t.has(fieldURL) {
 		err = errNarrowHeader
-	}
-
-	if err == errPlainText && header != nil && header.width > 1 {
-		cells := header.splitAll(rows)
+	} else if err == errPlainText && h.Width > 1 {
+		cells := t.splitAll(rows)
 		if slices.ContainsFunc(cells, func(row []string) bool { return len(row) > 1 }) {
-			err = m.columnError(header.columns, cells, errNoTargets)
+			err = m.columnError(t.columns, cells, errNoTargets)
 		}
 	}
-	return t, skip, err
+	return headless, atLine(h.Line, err)
+}
+
+// atLine adds a line to an error, unless that is nil.
+func atLine(line int, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// checkSkipped refuses a table whose header is in doubt, and says if skipped rows have content.
+func (m *mapping) checkSkipped(h *rowfile.Header, t *layout) error {
+	switch rival := h.Rival(); {
+	case rival != nil && t.product == generic && !t.export:
+		return fmt.Errorf("line %d or line %d could be the header row: remove the other one", rival.Line, h.Line)
+	case h.SkipsData():
+		m.note(fmt.Sprintf("line %d is the header row; the URLs above it are not imported", h.Line))
+	case h.SkipsCells():
+		m.note(fmt.Sprintf("line %d is the header row; the lines above it are skipped", h.Line))
+	}
+	return nil
 }
 
 // heads reports whether a row without a name for the URLs is the header of a table, and not a
 // sentence above a list.
-func (c *candidate) heads(rows [][]byte) bool {
+func heads(c *rowfile.Header, rows [][]byte) bool {
 	links := slices.DeleteFunc(slices.Clone(rows), func(row []byte) bool { return !hasURL(row) })
-	if len(links) == 0 || c.width < 2 {
+	if len(links) == 0 || c.Width < 2 {
 		return false
 	}
 
-	if c.known > 1 || c.Comma == '\t' || isTable(links, c.Comma) { // no sentence has tabs
+	if c.Known > 1 || c.Comma == '\t' || isTable(links, c.Comma) { // no sentence has tabs
 		return true
 	}
 
@@ -196,7 +184,7 @@ func (c *candidate) heads(rows [][]byte) bool {
 		return hasScheme && cellsIn(string(row), c.Comma) > 0
 	}
 	return !slices.ContainsFunc(links, isSingle) &&
-		(slices.Contains(c.means, true) || slices.ContainsFunc(rows, mayHaveCells))
+		(c.Has(rowfile.Known|rowfile.Risky) || slices.ContainsFunc(rows, mayHaveCells))
 }
 
 // checkTable refuses a table whose header does not fit its rows.
@@ -218,10 +206,7 @@ func (m *mapping) checkTable(t *layout, rows [][]byte) error {
 // none.
 func (t *layout) splitAll(rows [][]byte) (all [][]string) {
 	for _, row := range rows {
-		if t.reasons {
-			row = row[rowfile.FieldEnd(row, t.Comma):]
-		}
-		cells, _ := t.Split(row)
+		cells, _ := t.Split(t.withoutReason(row))
 		all = append(all, slices.Clone(cells))
 	}
 	return all
@@ -245,9 +230,6 @@ func (t *layout) isNarrow(rows [][]byte) bool {
 	})
 }
 
-// wanted has the columns that the header row of a format needs, for an error message.
-var wanted = map[string]string{"csv": "url", "shlink": "longUrl and shortCode", "yourls": "keyword and url", "bitly": "Link and Destination URL"}
-
 // commonFields may occur twice in a table that is not an export of kgs.
 var commonFields = []string{fieldRules, fieldDomain, fieldHash}
 
@@ -264,45 +246,14 @@ func (t *layout) duplicate() string {
 	return ""
 }
 
-var (
-	timestamp = lazy.Regexp(`^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)?$`)
-	digits    = lazy.Regexp(`^\d*$`)
-)
-
-// headless reads a line as the first row of a table that a database wrote without a header row.
-// It returns nil if the line cannot be one. Below a text, which may be a header with unknown
-// names, it needs a timestamp.
-func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
-	for _, p := range products {
-		if p.headless == nil || m.Format != "" && m.Format != p.name {
-			continue
-		}
-		for _, comma := range []byte(try) {
-			t := layout{Dialect: rowfile.Dialect{Comma: comma}}
-			cells, err := t.Split(line)
-			if err != nil || len(cells) != len(p.headless) || !hasURL([]byte(cells[1])) {
-				continue
-			}
-			if m.Format != "" ||
-				timestamp().MatchString(cells[3]) && (cells[3] != "" || !belowText) && digits().MatchString(cells[5]) {
-				var ok bool
-				if t.columns, ok = m.columnsOf(p.headless, p.name, false); ok {
-					return &t
-				}
-			}
-		}
-	}
-	return nil
-}
-
 // findDialect determines how the program that wrote the table quotes and escapes cells.
-func (t *layout) findDialect(p preview) {
+func (t *layout) findDialect(lines [][]byte) {
 	if t.Comma != '\t' {
-		t.Escaped = slices.ContainsFunc(p.lines, escapedQuote().Match)
+		t.Escaped = slices.ContainsFunc(lines, escapedQuote().Match)
 		return
 	}
 	if t.headerRow == nil && t.product != generic { // a YOURLS keyword never begins with a quote
-		t.Plain = !slices.ContainsFunc(p.lines, func(line []byte) bool { return line[0] == '"' })
+		t.Plain = !slices.ContainsFunc(lines, func(line []byte) bool { return line[0] == '"' })
 		return
 	}
 	if t.product == generic || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader().Match(t.headerRow) {
@@ -310,12 +261,7 @@ func (t *layout) findDialect(p preview) {
 	}
 
 	matches := func(cell *regexp.Regexp) bool {
-		return slices.ContainsFunc(p.lines, func(line []byte) bool {
-			if t.reasons {
-				line = line[rowfile.FieldEnd(line, t.Comma):]
-			}
-			return cell.Match(line)
-		})
+		return slices.ContainsFunc(lines, func(line []byte) bool { return cell.Match(t.withoutReason(line)) })
 	}
 	t.Plain = !matches(spreadsheetCell()) || matches(batchCell())
 }
@@ -327,77 +273,3 @@ var (
 	spreadsheetCell = lazy.Regexp(`(^|\t)"[^\t]*(,|"")[^\t]*"(\t|$)`)
 	batchCell       = lazy.Regexp(`(^|\t)"[^\t",]*"(\t|$)|\\\\`)
 )
-
-// Only the user can say what the columns are.
-var (
-	errNoHeader = advise(errors.New("this looks like a table without a header row: add one, such as url,title or url,alias"),
-		Advice{When: "if each line is one URL", Option: "format", Value: "urls"})
-	errNarrowHeader = advise(errors.New("the rows have more columns than the header: name them, as in url,title"),
-		Advice{When: "if each line is one URL, remove the header; then", Option: "format", Value: "urls"})
-)
-
-var errPlainText = errors.New("the file has no links: want a list of URLs, CSV with a header row, or JSON")
-
-// guessTable distinguishes a table without a header row from a list of URLs, for which it
-// returns nil.
-func (m *mapping) guessTable(p preview, try string) (*layout, error) {
-	first := slices.IndexFunc(p.lines, hasURL)
-	if first < 0 {
-		if slices.ContainsFunc(p.lines, hostName().Match) {
-			return nil, nil
-		}
-		return nil, errPlainText
-	}
-
-	rows := make([][]byte, 0, len(p.lines))
-	for _, line := range p.lines[first:] {
-		if row := rowfile.Unquoted(line); len(row) < len(line) {
-			rows = append(rows, row)
-		}
-	}
-	if len(rows) == len(p.lines)-first && hasCells(rows) {
-		return nil, errNoHeader
-	}
-
-	var comma byte
-	most := 0
-	for _, c := range []byte(try) {
-		d := rowfile.Dialect{Comma: c}
-		if cells, err := d.Split(p.lines[max(first-1, 0)]); err == nil &&
-			len(cells) > most &&
-			isTable(p.lines[first:], c) {
-			comma, most = c, len(cells)
-		}
-	}
-	if comma == 0 {
-		return nil, nil
-	}
-	if t := m.withTitles(p.lines, comma); t != nil {
-		return t, nil
-	}
-	return nil, errNoHeader
-}
-
-// withTitles returns the layout of a table that contains only URLs and titles. It returns nil
-// if the titles could be short codes.
-func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
-	t := layout{Dialect: rowfile.Dialect{Comma: comma}}
-	var ok bool
-	if t.columns, ok = m.columnsOf([]string{fieldURL, fieldTitle}, "csv", false); !ok {
-		return nil
-	}
-
-	areTitles := false
-	for _, line := range lines {
-		cells, err := t.Split(line)
-		if err != nil || len(cells) > 2 || !startsURL().MatchString(cells[0]) {
-			return nil
-		}
-		areTitles = areTitles || len(cells) == 2 && strings.ContainsAny(strings.Trim(cells[1], spaces), " ")
-	}
-
-	if !areTitles {
-		return nil
-	}
-	return &t
-}

@@ -3,13 +3,10 @@
 //
 // Programs should not import this package: its names may change in any release.
 //
-// Open determines the format from the start of the file, up to 1,000 lines. It either knows how
-// to read the whole file, or returns an error that says what the file looks like. In doubt it
-// refuses the file, so that a table row is never imported as a URL.
-//
-// In a table it finds the header row first, and then the column with the URLs. These guesses
-// are few on purpose: the user sees their result before the import, and corrects it with
-// Options.Map.
+// Every file becomes rows of named cells, by the rule of package rowfile. A column's name or Options.Map
+// gives its meaning; without a name for the targets, they are the only column with URLs. In JSON, each
+// object with a URL is a row. In a text that is no table, each line is a URL. Open decides from the first
+// 1,000 lines. In doubt it refuses the file, with the line, the cause and the option that helps.
 //
 // Every value in a file is imported, or is harmless and its column listed once, or stops its
 // row. Tables and JSON objects take the same way: Fields and products map the names of columns

@@ -20,12 +20,12 @@ type urlList struct {
 	cells bool // the lines are the cells of a workbook
 }
 
-func (m *mapping) openList(l *rowfile.Lines, p preview) (source, error) {
+func (m *mapping) openList(l *rowfile.Lines, p *rowfile.Preview) (source, error) {
 	urls := 0
-	for i, line := range p.lines {
+	for i, line := range p.Lines {
 		// Indented JSON has only a bracket in its first line.
-		if i < titleLines && rowfile.IsJSON(bytes.Join(p.lines[i:min(i+2, len(p.lines))], nil)) {
-			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.Number+p.at[i]+1)
+		if i < rowfile.HeaderRows && rowfile.IsJSON(bytes.Join(p.Lines[i:min(i+2, len(p.Lines))], nil)) {
+			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", p.Number(i))
 		}
 		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) ||
 			hostName().MatchString(target) {
@@ -33,15 +33,13 @@ func (m *mapping) openList(l *rowfile.Lines, p preview) (source, error) {
 		}
 	}
 
-	if urls*4 < len(p.lines) {
+	if urls*4 < len(p.Lines) {
 		return nil, errors.New("the file is a text with a few links: want one URL per line")
 	}
 
-	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName().Match(p.lines[0]) && hasURL(p.lines[1]) {
-		for range p.at[0] + 1 {
-			l.Next()
-		}
-		m.note("the first line is a heading: " + strings.TrimSpace(string(p.lines[0])))
+	if len(p.Lines) > 1 && !hasURL(p.Lines[0]) && !hostName().Match(p.Lines[0]) && hasURL(p.Lines[1]) {
+		l.SkipTo(p.Number(0) + 1)
+		m.note("the first line is a heading: " + strings.TrimSpace(string(p.Lines[0])))
 	}
 	return urlList{m: m, lines: l}, m.checkNames()
 }

@@ -21,13 +21,12 @@ type product struct {
 	redirects []string
 	// separators are the characters that can separate the tags in a cell. Default: anySeparator.
 	separators string
-	bareCodes  bool     // its column of short URLs has only short codes
-	forwards   bool     // links forward queries unless a row says otherwise
-	limit      string   // the column with the visit limit, if links can have one
-	inert      bool     // its tables guard against formulas, as Inert does
-	headless   []string // the columns of a table without a header row
-	host       string   // the domain that all its customers share, and that none can take along
-	pageSize   int      // of an API whose answers do not say whether more follow
+	bareCodes  bool   // its column of short URLs has only short codes
+	forwards   bool   // links forward queries unless a row says otherwise
+	limit      string // the column with the visit limit, if links can have one
+	inert      bool   // its tables guard against formulas, as Inert does
+	host       string // the domain that all its customers share, and that none can take along
+	pageSize   int    // of an API whose answers do not say whether more follow
 }
 
 const anySeparator = ",;|"
@@ -68,10 +67,9 @@ var products = []*product{
 	{
 		// The table yourls_url. The columns source and target are those of the plugin,
 		// github.com/GautamGupta/YOURLS-Import-Export.
-		name:     "yourls",
-		signs:    [][]string{{"keyword", "url"}, {"source", "target"}, {"shorturl", "url", "timestamp"}, {"shorturl", "url", "clicks"}},
-		fields:   map[string]string{"source": fieldShort},
-		headless: []string{"keyword", "url", "title", "timestamp", "ip", "clicks"},
+		name:   "yourls",
+		signs:  [][]string{{"keyword", "url"}, {"source", "target"}, {"shorturl", "url", "timestamp"}, {"shorturl", "url", "clicks"}},
+		fields: map[string]string{"source": fieldShort},
 	},
 	{ // all links, selected links, and the API: support.bitly.com, dev.bitly.com
 		name:       "bitly",

@@ -96,6 +96,7 @@ func TestLists(t *testing.T) {
 		"https://a.test/?ids=1,2\nhttps://a.test/\nhttps://b.test/\n":                               "https://a.test/?ids=1,2\nhttps://a.test/\nhttps://b.test/\n",
 		"https://a.test/w_30,h_20/x.jpg\nhttps://a.test/a,%20b?x=1|2&y=3\n":                         "https://a.test/w_30,h_20/x.jpg\nhttps://a.test/a,%20b?x=1|2&y=3\n",
 		"URL\nhttps://a.test/0,15,12,00.html\n\"https://a.test/x,y\"\n":                             "https://a.test/0,15,12,00.html\nhttps://a.test/x,y\n",
+		"\"https://a.test/\"\n\"\"\n\"https://b.test/\"\n":                                          "https://a.test/\n! the row has no URL\nhttps://b.test/\n",
 		`["https://a.test/","https://b.test/"]`:                                                     "https://a.test/\nhttps://b.test/\n",
 	} {
 		if got := readAll(t, file, Options{}); got != want {

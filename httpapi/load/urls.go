@@ -44,7 +44,10 @@ const maxURLBytes int64 = 4 << 30 // the URLs stay in memory
 
 // ReadURLs reads the lines of a list, or the column url of another file.
 func ReadURLs(file io.Reader) (*URLs, error) {
-	rows, err := rowfile.Open(file, rowfile.Columns{Known: []string{"url"}})
+	rows, err := rowfile.Open(file, rowfile.Columns{
+		Known:   []string{"url"},
+		IsValue: func(cell string) bool { return strings.Contains(cell, "://") },
+	})
 	if err != nil {
 		return nil, fmt.Errorf("%w; want one URL per line", err)
 	}

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"errors"
-	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode"
 )
@@ -73,16 +71,6 @@ func (d *Dialect) splitBare(line string) []string {
 	return d.cells
 }
 
-// CheckWidth refuses a row that has values beyond the last column. Spreadsheets omit empty cells at the end of a
-// row, or write additional ones.
-func (d *Dialect) CheckWidth(cells []string, width int) error {
-	if len(cells) > width && slices.ContainsFunc(cells[width:], IsFilled) {
-		return fmt.Errorf("%d cells, but the header has %d: a cell that contains %q needs quotes around it",
-			len(cells), width, d.Comma)
-	}
-	return nil
-}
-
 // Strict returns the cells of a record whose quotes follow RFC 4180.
 func (d *Dialect) Strict(record []byte) ([]string, error) {
 	if d.r == nil {
@@ -136,7 +124,7 @@ func Unquoted(line []byte) []byte {
 
 // FieldEnd returns the offset at which the second cell of a record begins.
 func FieldEnd(record []byte, comma byte) int {
-	quotes := Quoting{Comma: comma}
+	quotes := quoting{comma: comma}
 	for i, b := range record {
 		quotes.step(b)
 		if b == comma && quotes.state == cellStart {
@@ -146,9 +134,9 @@ func FieldEnd(record []byte, comma byte) int {
 	return len(record)
 }
 
-// Quoting tracks whether a position is inside a quoted cell.
-type Quoting struct {
-	Comma byte
+// quoting tracks whether a position is inside a quoted cell.
+type quoting struct {
+	comma byte
 	state int
 }
 
@@ -159,8 +147,8 @@ const (
 	cellQuote // after a quote in a quoted cell: the end of the cell, or the first of two quotes
 )
 
-// Feed reports whether a quoted cell is still open after the line.
-func (q *Quoting) Feed(line []byte) bool {
+// feed reports whether a quoted cell is still open after the line.
+func (q *quoting) feed(line []byte) bool {
 	if q.state != cellQuoted && bytes.IndexByte(line, '"') < 0 {
 		return false
 	}
@@ -170,14 +158,14 @@ func (q *Quoting) Feed(line []byte) bool {
 	return q.state == cellQuoted
 }
 
-func (q *Quoting) step(b byte) {
+func (q *quoting) step(b byte) {
 	switch {
 	case b == '"' && (q.state == cellStart || q.state == cellQuote):
 		q.state = cellQuoted
 	case b == '"' && q.state == cellQuoted:
 		q.state = cellQuote
 	case q.state == cellQuoted:
-	case b == q.Comma:
+	case b == q.comma:
 		q.state = cellStart
 	case b == ' ' && q.state == cellStart:
 	default:

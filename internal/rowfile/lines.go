@@ -45,6 +45,13 @@ func (l *Lines) SkipBlank() ([]byte, error) {
 	}
 }
 
+// SkipTo skips the lines before the one with this number. They must be in the Sample.
+func (l *Lines) SkipTo(number int) {
+	for range number - 1 - l.Number {
+		l.Next()
+	}
+}
+
 // NextText is Next for the next line that is not blank, without the white space around it.
 func (l *Lines) NextText() ([]byte, error) {
 	for {

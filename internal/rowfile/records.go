@@ -2,31 +2,28 @@ package rowfile
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 )
-
-// ErrOpenQuote is the fault of a row that does not end.
-var ErrOpenQuote = fmt.Errorf(`a quote is opened and not closed within %d bytes: a quote in a cell is doubled, as ""`, MaxLine)
 
 // Records joins the lines of a table into records, because a quoted cell can have line breaks. The caller
 // decides how many lines to consume. So a quote that is never closed costs only its own line, whereas
 // encoding/csv would lose the rest of the file.
 type Records struct {
 	Lines *Lines
-	// Clean, unless it is nil, returns the part of a line that belongs to the table, and the padding
-	// that it has removed from the end.
-	Clean func(line []byte) (text []byte, padding string)
 
+	// clean, unless it is nil, returns the part of a line that belongs to the table, and the padding
+	// that it has removed from the end.
+	clean func(line []byte) (text []byte, padding string)
 	ahead []Line // read, but not consumed
 }
 
 // Line is a line of a table, or the error from reading it.
 type Line struct {
-	Text    []byte // with its line end
-	Padding string // see Records.Clean
-	Number  int
-	Err     error
+	Text   []byte // with its line end
+	Number int
+	Err    error
+
+	padding string // see Records.clean
 }
 
 // Peek returns the line with index i among those that are not consumed.
@@ -34,8 +31,8 @@ func (r *Records) Peek(i int) Line {
 	for len(r.ahead) <= i {
 		text, err := r.Lines.Next()
 		line := Line{Number: r.Lines.Number, Err: err}
-		if r.Clean != nil {
-			text, line.Padding = r.Clean(text)
+		if r.clean != nil {
+			text, line.padding = r.clean(text)
 		}
 		line.Text = bytes.Clone(text)
 
@@ -49,11 +46,11 @@ func (r *Records) Peek(i int) Line {
 
 // PeekRecord returns the record that begins with the next line, and its number of lines: 0 if a
 // quote is not closed within MaxLine.
-func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) { return r.PeekRecordAt(0, d) }
+func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) { return r.peekRecordAt(0, d) }
 
-// PeekRecordAt is PeekRecord for the record that begins with Peek(first).
-func (r *Records) PeekRecordAt(first int, d *Dialect) (record []byte, lines int) {
-	quotes := Quoting{Comma: d.Comma}
+// peekRecordAt is PeekRecord for the record that begins with Peek(first).
+func (r *Records) peekRecordAt(first int, d *Dialect) (record []byte, lines int) {
+	quotes := quoting{comma: d.Comma}
 	for i := 0; ; i++ {
 		line := r.Peek(first + i)
 		if line.Err != nil || len(record)+len(line.Text) > BufferSize {
@@ -65,7 +62,7 @@ func (r *Records) PeekRecordAt(first int, d *Dialect) (record []byte, lines int)
 		} else {
 			record = append(record, line.Text...)
 		}
-		if d.Plain || !quotes.Feed(d.unescape(line.Text)) {
+		if d.Plain || !quotes.feed(d.unescape(line.Text)) {
 			return record, i + 1
 		}
 	}

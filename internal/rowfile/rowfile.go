@@ -1,12 +1,14 @@
 // Package rowfile turns a file into rows of named cells. It knows gzip, encodings, line ends, separators,
 // quotes, workbooks and JSON, but not what a cell means.
 //
-// Open applies the whole rule. The header of a table is the row among the first 30 with the most names that
-// the caller knows, and the separator is the one that gives this header. In JSON, each object is a row, and its
-// members are the cells. Any other file has the columns that the caller expects, or each line is a row of one cell.
+// Every file becomes rows of named cells. In a table, the header is the row among the first 30 with the most
+// known names, or else the first that spans the table, and the separator is the one that gives this header. In
+// JSON, each object is a row, and its members are the cells. Otherwise each line is a row of one cell. A
+// column's name gives its meaning. If a file is ambiguous, the error names the line and the cause.
 //
-// The readers of links and of excluded keys can also tell a column by its values. So they find the header
-// themselves, and use the steps below Open: Text or Decode, Lines, Records and Dialect.
+// Open applies the whole rule. The reader of links takes its steps one by one, because it can also tell a
+// column by its URLs: Preview.FindHeader, and then Table. Lists of words and of excluded keys have no names
+// that anybody knows, so no line may be skipped for standing above a header. They use Words and Records.
 //
 // A reader needs bounded memory for any number of rows.
 package rowfile
@@ -66,11 +68,32 @@ type File struct {
 // Next returns the next row, or io.EOF after the last one. After any other error, nothing more can be read.
 func (f *File) Next() (Row, error) { return f.next() }
 
-// Columns are the names, in Normal form, of the columns that a caller reads.
+// Columns describes the columns that a caller reads. All names are in Normal form.
 type Columns struct {
-	Known []string
+	Known []string // the first is the main one
 	// Headless, unless it is nil, names the columns of a table without a header. No file is a list then.
 	Headless []string
+	// IsValue reports whether a cell is rather a value than a name.
+	IsValue func(cell string) bool
+}
+
+func (c Columns) meanings(cells []string) []Meaning {
+	meanings := make([]Meaning, len(cells))
+	for i, cell := range cells {
+		switch at := slices.Index(c.Known, Normal(cell)); {
+		case at == 0:
+			meanings[i] = Known | Main
+		case at > 0:
+			meanings[i] = Known
+		}
+	}
+	return meanings
+}
+
+// isData reports whether a row has a value, and does not start with a known name.
+func (c Columns) isData(row []byte) bool {
+	cells := strings.FieldsFunc(string(row), func(r rune) bool { return strings.ContainsRune(Separators+`"`, r) })
+	return slices.ContainsFunc(cells, c.IsValue) && !slices.Contains(c.Known, Normal(cells[0]))
 }
 
 // Open reads the start of a file.
@@ -91,31 +114,84 @@ func Open(r io.Reader, columns Columns) (*File, error) {
 		return &File{next: newObjects(lines, start).next}, nil
 	}
 
-	t := findTable(start, columns.Known)
-	if t == nil && columns.Headless != nil {
-		if t = findHeadless(start, columns.Headless); t == nil {
-			return nil, fmt.Errorf("line %d is no header that names the columns: want the columns %s", lines.Number+1, strings.Join(columns.Headless, " and "))
-		}
-	}
-	if t == nil {
+	p := NewPreview(start, lines.Number+1)
+	first := p.Number(0)
+	header := p.FindHeader(Vocabulary{Meanings: columns.meanings, IsData: columns.isData})
+	switch {
+	case header != nil && header.Known > 0:
+		return columns.openTable(lines, header, p.Padding)
+	case columns.Headless == nil:
 		return &File{next: func() (Row, error) { return nextValue(lines) }}, nil
 	}
-	for i, name := range t.names {
-		if slices.Contains(columns.Known, name) && slices.Contains(t.names[:i], name) {
-			return nil, fmt.Errorf("line %d: duplicate column %q", lines.Number+t.skip, name)
+
+	// Below a header with other names, the columns can have any meaning.
+	t := &Table{Width: len(columns.Headless), Padding: p.Padding}
+	if header != nil || !t.findComma(p) {
+		return nil, fmt.Errorf("line %d is no header that names the columns: want the columns %s", first, strings.Join(columns.Headless, " and "))
+	}
+	t.Start(lines, first)
+	return tableFile(t, columns.Headless), nil
+}
+
+func (c Columns) openTable(lines *Lines, header *Header, padding string) (*File, error) {
+	var names []string
+	for _, cell := range header.Names {
+		name := Normal(cell)
+		if slices.Contains(c.Known, name) && slices.Contains(names, name) {
+			return nil, fmt.Errorf("line %d: duplicate column %q", header.Line, name)
+		}
+		names = append(names, name)
+	}
+
+	t := &Table{Dialect: Dialect{Comma: header.Comma}, Width: len(names), IsWrapped: header.IsWrapped, Padding: padding}
+	t.Start(lines, header.End+1)
+
+	f := tableFile(t, names)
+	f.HeaderLine = header.Line
+	return f, nil
+}
+
+// findComma chooses the separator that gives the first line the width of the table, and most others too. It
+// reports whether there is one.
+func (t *Table) findComma(p *Preview) bool {
+	most := 0
+	for _, comma := range []byte(p.Separators) {
+		d := Dialect{Comma: comma}
+		count := 0
+		for _, line := range p.Lines {
+			if cells, _ := d.Split(line); len(cells) >= t.Width && !slices.ContainsFunc(cells[t.Width:], IsFilled) {
+				count++
+			} else if count == 0 {
+				break
+			}
+		}
+
+		if count > most {
+			most = count
+			t.Comma = comma
 		}
 	}
+	return most > 0
+}
 
-	for range t.skip {
-		lines.Next() // it is in the sample
+func tableFile(t *Table, names []string) *File {
+	cellsOf := func(record []byte) ([]string, error) {
+		cells, err := t.Cells(record)
+		if cells == nil {
+			return nil, err
+		}
+		return t.Fit(record, cells, t.Width)
 	}
-	t.records.Lines = lines
 
-	f := &File{Names: t.names, next: t.next}
-	if t.skip > 0 {
-		f.HeaderLine = lines.Number
+	next := func() (Row, error) {
+		record, err := t.Next(cellsOf)
+		row := Row{Line: record.Line, Names: names, Fault: record.Fault}
+		for _, cell := range record.Cells {
+			row.Cells = append(row.Cells, strings.Trim(cell, Spaces))
+		}
+		return row, err
 	}
-	return f, nil
+	return &File{Names: names, next: next}
 }
 
 // nextValue returns the next line of a list.

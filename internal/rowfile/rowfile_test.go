@@ -13,7 +13,10 @@ import (
 // readCodes returns the line, code and reference of each row, and then the error.
 func readCodes(file string) string {
 	var rows []string
-	f, err := Open(iotest.HalfReader(strings.NewReader(file)), Columns{Known: []string{"code", "reference"}})
+	f, err := Open(iotest.HalfReader(strings.NewReader(file)), Columns{
+		Known:   []string{"code", "reference"},
+		IsValue: func(cell string) bool { return strings.ContainsAny(cell, "0123456789") },
+	})
 	for err == nil {
 		var row Row
 		row, err = f.Next()
@@ -46,7 +49,10 @@ func TestEveryFormatGivesRowsOfNamedCells(t *testing.T) {
 		"A,1\n\n \"B\" \n":                                          "1 A,1; 3 B",
 		`{"code":"A","reference":1}` + "\n\n" + `{"Code":"B"}`:      "1 A/1; 3 B/",
 		"[\n{\"code\":\"A\",\n\"reference\":null},\n\"B\"]":         "2 A/; 4 B",
-		workbook(sheet): "2 A/1; 3 B/",
+		"sep=;\ncode;reference\nA;1,2\n":                            "3 A/1,2",
+		"code,reference;;\nA,1;;\n":                                 "2 A/1",
+		"\"code,reference\"\n\"A,1\"\n":                             "2 A/1",
+		workbook(sheet):                                             "2 A/1; 3 B/",
 	} {
 		if got := readCodes(file); got != want {
 			t.Errorf("%.80q: got %q, want %q", file, got, want)
@@ -59,6 +65,7 @@ func TestFaultsNameTheirLineAndCause(t *testing.T) {
 	for file, want := range map[string]string{
 		"code,reference\nA,\"1\nB,2\n":                  "2 " + ErrOpenQuote.Error() + "; 3 B/2",
 		"code,reference\nA,1,2\nB,2\n":                  "2 3 cells, but the header has 2",
+		"code,reference,total\nA,1,9\nB,2":              "2 A/1; 3 the file is cut off",
 		"code,Code\n":                                   `line 1: duplicate column "code"`,
 		"code\nM\xfcller\n":                             "line 2 is not valid UTF-8",
 		strings.Repeat("A\n", SampleLines+1) + "\xfc\n": "1001 A; line 1002 is not valid UTF-8",

@@ -1,114 +1,162 @@
 package rowfile
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
+	"errors"
+	"fmt"
+	"iter"
 	"slices"
 	"strings"
 )
 
-// table reads the rows below a header.
-type table struct {
-	dialect Dialect
+// The faults of a row.
+var (
+	ErrOpenQuote = fmt.Errorf(`a quote is opened and not closed within %d bytes: a quote in a cell is doubled, as ""`, MaxLine)
+	ErrCutOff    = errors.New("the file is cut off here: the last line has no end and too few cells; if it is complete, end it with the separators that are missing")
+	errLineBreak = errors.New("a line break of another kind is in the row")
+)
+
+// Table reads the records of a table. The caller sets the exported fields, and then calls Start.
+type Table struct {
+	Dialect
+	Width     int    // the number of columns
+	IsWrapped bool   // each row is quoted as a single cell
+	Padding   string // see Preview
+
 	records Records
-	names   []string
-	skip    int // lines up to the end of the header
 }
 
-// findTable returns the table whose header has the most known names, or nil if no row has one.
-func findTable(start []byte, known []string) (best *table) {
-	most := 0
-	for _, comma := range []byte(Separators) {
-		d := Dialect{Comma: comma}
-		r := Records{Lines: &Lines{Text: bufio.NewReaderSize(bytes.NewReader(start), BufferSize)}}
+// Record is a row of a table that is not blank.
+type Record struct {
+	Line  int    // on which it begins
+	Text  []byte // with its line end
+	Cells []string
+	Fault error // why it has no cells; the next records can still be read
 
-		for rows := 0; rows < HeaderRows && r.Peek(0).Err == nil; {
-			record, count := r.PeekRecord(&d)
-			lines := r.Consume(max(count, 1))
-			if bytes.Contains(record, []byte("://")) { // https://a.example/?sort=id,url is no header
-				record = nil
-				rows++
-			}
-
-			cells, _ := d.Split(record)
-			if slices.ContainsFunc(cells, IsFilled) {
-				rows++
-			}
-
-			names, score := make([]string, len(cells)), 0
-			for i, cell := range cells {
-				names[i] = Normal(cell)
-				if slices.Contains(known, names[i]) {
-					score++
-				}
-			}
-			if score > most {
-				most = score
-				best = &table{dialect: Dialect{Comma: comma}, names: names, skip: lines[len(lines)-1].Number}
-			}
-		}
-	}
-	return best
+	lines []Line
 }
 
-// findHeadless returns the table whose first row has one cell for each name, or nil. If several separators
-// give such a row, the one that gives the most of them wins.
-func findHeadless(start []byte, names []string) (best *table) {
-	most := 0
-	for _, comma := range []byte(Separators) {
-		d := Dialect{Comma: comma}
-		count := 0
-		for line := range bytes.Lines(start) {
-			if cells, _ := d.Split(line); len(cells) >= len(names) && d.CheckWidth(cells, len(names)) == nil {
-				count++
-			} else if count == 0 {
-				break
-			}
-		}
-
-		if count > most {
-			most = count
-			best = &table{dialect: Dialect{Comma: comma}, names: names}
-		}
-	}
-	return best
+// Start makes the table read from the line with this number on, which must be in the preview or follow it.
+func (t *Table) Start(lines *Lines, number int) {
+	lines.SkipTo(number)
+	t.Dialect = t.Fresh()
+	t.records = Records{Lines: lines, clean: t.clean}
 }
 
-func (t *table) next() (Row, error) {
+// Next returns the next record, or io.EOF. cellsOf works like Cells, and may refuse more. The cells are valid
+// until the next call.
+func (t *Table) Next(cellsOf func(record []byte) ([]string, error)) (Record, error) {
 	for {
 		first := t.records.Peek(0)
 		if first.Err != nil && first.Err != ErrLongLine {
-			return Row{}, first.Err
+			return Record{}, first.Err
 		}
 
-		record, lines := t.records.PeekRecord(&t.dialect)
-		cells, err := t.dialect.Split(record)
-		if lines == 0 {
-			err = cmp.Or(first.Err, ErrOpenQuote)
-		}
-		if err := cmp.Or(err, t.dialect.CheckWidth(cells, len(t.names))); err != nil {
-			t.records.Consume(1) // a stray quote may have joined several rows
-			return Row{Line: first.Number, Names: t.names, Fault: err}, nil
+		r := Record{Line: first.Number}
+		text, count := t.records.PeekRecord(&t.Dialect)
+		if count == 0 {
+			r.Fault = cmp.Or(first.Err, ErrOpenQuote)
+		} else {
+			r.Cells, r.Fault = cellsOf(text)
 		}
 
-		t.records.Consume(lines)
-		if !slices.ContainsFunc(cells, IsFilled) || IsRule(record) {
-			continue
+		// A stray quote may have joined several records. So a fault costs only the first line.
+		if r.Fault != nil {
+			text, count = first.Text, 1
 		}
 
-		row := Row{Line: first.Number, Names: t.names}
-		for _, cell := range cells[:min(len(cells), len(t.names))] {
-			row.Cells = append(row.Cells, strings.Trim(cell, Spaces))
+		r.Text = text
+		r.lines = t.records.Consume(count)
+		if r.Fault != nil || r.Cells != nil {
+			return r, nil
 		}
-		return row, nil
 	}
+}
+
+// Cells returns the cells of a record, or nil if it is blank or only a rule.
+func (t *Table) Cells(record []byte) ([]string, error) {
+	text := bytes.TrimRight(record, "\r\n")
+	if !t.Plain && bytes.IndexByte(text, '\r') >= 0 && bytes.IndexByte(text, '"') < 0 {
+		return nil, errLineBreak
+	}
+
+	cells, err := t.Split(record)
+	if err != nil || !slices.ContainsFunc(cells, IsFilled) || isRule(record) {
+		return nil, err
+	}
+	return cells, nil
+}
+
+// Fit returns at most width cells, and refuses a record that does not fit that many columns. Spreadsheets omit
+// empty cells at the end of a row, or write additional ones.
+func (t *Table) Fit(record []byte, cells []string, width int) ([]string, error) {
+	switch {
+	case len(cells) > width && slices.ContainsFunc(cells[width:], IsFilled):
+		return nil, fmt.Errorf("%d cells, but the header has %d: a cell that contains %q needs quotes around it", len(cells), width, t.Comma)
+	case len(cells) < width && !bytes.HasSuffix(record, []byte("\n")):
+		return nil, ErrCutOff
+	}
+	return cells[:min(len(cells), width)], nil
+}
+
+// lineBytes is roughly the memory of a line besides its text.
+const lineBytes = 64
+
+// Ahead returns the cells of the records that follow. A pipe cannot be read twice, so the records wait in
+// memory, up to limit bytes.
+func (t *Table) Ahead(limit int) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		d := t.Fresh() // the current record still needs its cells
+		for next, size := 0, 0; size < limit && t.records.Peek(next).Err == nil; {
+			record, lines := t.records.peekRecordAt(next, &d)
+			next += max(lines, 1)
+			size += len(record) + lineBytes
+
+			if cells, _ := d.Split(record); !yield(cells) {
+				return
+			}
+		}
+	}
+}
+
+// clean removes the padding of a line, and the quotes around a whole row.
+func (t *Table) clean(line []byte) (text []byte, padding string) {
+	bare := withoutPadding(line, t.Padding)
+	return t.unwrap(bare), t.Padding[len(t.Padding)-(len(line)-len(bare)):]
+}
+
+// unwrap removes the quotes around a row that is quoted as a single cell. Spreadsheets save
+// a row like this if they did not recognise the separator when they opened the file. They do so
+// for all rows, or only for those that contain quotes or the separator that they know. A comma
+// alone can be part of a URL.
+func (t *Table) unwrap(line []byte) []byte {
+	row := Unquoted(line)
+	if len(row) == len(line) || t.Width < 2 || !t.IsWrapped && t.Comma == ',' && !bytes.ContainsAny(row, `";`) {
+		return line
+	}
+	if cells, err := t.Split(row); err != nil || !t.IsWrapped && len(cells) != t.Width {
+		return line
+	}
+	return row
+}
+
+// Padding returns what was removed from the end of the record.
+func (r Record) Padding() string { return r.lines[len(r.lines)-1].padding }
+
+// Padded returns Text with the padding of its lines.
+func (r Record) Padded() (text []byte) {
+	for _, line := range r.lines {
+		end := len(bytes.TrimRight(line.Text, "\r\n"))
+		text = slices.Concat(text, line.Text[:end], []byte(line.padding), line.Text[end:])
+	}
+	return text
 }
 
 // IsFilled reports whether a cell has more than spaces.
 func IsFilled(cell string) bool { return strings.Trim(cell, Spaces) != "" }
 
-// IsRule reports whether a record is the line that Markdown and database shells draw below a header.
-func IsRule(record []byte) bool {
+// isRule reports whether a record is the line that Markdown and database shells draw below a header.
+func isRule(record []byte) bool {
 	return len(bytes.TrimLeft(record, "-+|:"+blanks)) == 0 && bytes.Contains(record, []byte("--"))
 }

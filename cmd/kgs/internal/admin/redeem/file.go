@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
@@ -35,6 +36,7 @@ func openFile(r io.Reader) (file, error) {
 	rows, err := rowfile.Open(r, rowfile.Columns{
 		Known:    append([]string{codeName, referenceName}, orderNames...),
 		Headless: []string{codeName, referenceName},
+		IsValue:  func(cell string) bool { return strings.ContainsAny(cell, "0123456789") },
 	})
 	if err != nil {
 		return file{}, err

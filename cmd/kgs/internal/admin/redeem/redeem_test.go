@@ -31,6 +31,7 @@ func TestFormsOfAFile(t *testing.T) {
 		"A,1.23457E+11\n":                                     "1 a spreadsheet has rounded",
 		"code,order_id,order_no\nA,1,2\n":                     "line 1: no column is named reference",
 		"voucher,order\nA,1\n":                                "line 1: no column is named code",
+		"Voucher,Amount\nA,10\n":                              "line 1 is no header that names the columns",
 		"A\nB\n":                                              "want the columns code and reference",
 		"A,1,9.90\nB,2,5\n":                                   "want the columns code and reference",
 	} {

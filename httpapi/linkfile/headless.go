@@ -1,0 +1,129 @@
+package linkfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
+)
+
+// Only the user can say what the columns are.
+var (
+	errNoHeader = advise(errors.New("this looks like a table without a header row: add one, such as url,title or url,alias"),
+		Advice{When: "if each line is one URL", Option: "format", Value: "urls"})
+	errNarrowHeader = advise(errors.New("the rows have more columns than the header: name them, as in url,title"),
+		Advice{When: "if each line is one URL, remove the header; then", Option: "format", Value: "urls"})
+)
+
+var errPlainText = errors.New("the file has no links: want a list of URLs, CSV with a header row, or JSON")
+
+// wanted has the columns that the header row of a format needs, for an error message.
+var wanted = map[string]string{"csv": "url", "shlink": "longUrl and shortCode", "yourls": "keyword and url", "bitly": "Link and Destination URL"}
+
+// findHeadless is findTable for a text without a header row.
+func (m *mapping) findHeadless(p *rowfile.Preview) (*layout, error) {
+	if t := m.databaseTable(p); t != nil {
+		return t, nil
+	}
+
+	first := slices.IndexFunc(p.Lines, hasURL)
+	switch {
+	case m.Format == "jsonl":
+		return nil, advise(errors.New("this is not JSON"), Advice{Option: "format", Value: m.Format, IsOff: true})
+	case m.Format != "":
+		return nil, advise(fmt.Errorf("the header row is missing: want %s", wanted[m.Format]),
+			Advice{When: "if the file has another format", Option: "format", Value: m.Format, IsOff: true})
+	case first < 0 && slices.ContainsFunc(p.Lines, hostName().Match):
+		return nil, nil
+	case first < 0:
+		return nil, errPlainText
+	case areWrappedRows(p.Lines[first:]):
+		return nil, errNoHeader
+	}
+
+	var comma byte
+	most := 0
+	for _, c := range []byte(p.Separators) {
+		d := rowfile.Dialect{Comma: c}
+		if cells, err := d.Split(p.Lines[max(first-1, 0)]); err == nil && len(cells) > most && isTable(p.Lines[first:], c) {
+			comma, most = c, len(cells)
+		}
+	}
+	if comma == 0 {
+		return nil, nil
+	}
+
+	t := m.headless([]string{fieldURL, fieldTitle}, "csv", comma, p.Number(0))
+	if !t.has(fieldURL) || !t.hasOnlyTitles(p.Lines) {
+		return nil, errNoHeader
+	}
+	return t, nil
+}
+
+// headless returns the layout of a table that has these columns from a line on.
+func (m *mapping) headless(names []string, format string, comma byte, line int) *layout {
+	t := &layout{Table: rowfile.Table{Dialect: rowfile.Dialect{Comma: comma}, Width: len(names)}, firstLine: line}
+	t.columns, _ = m.columnsOf(names, format, false)
+	return t
+}
+
+// areWrappedRows reports whether each line is the row of a table, quoted as a single cell.
+func areWrappedRows(lines [][]byte) bool {
+	var rows [][]byte
+	for _, line := range lines {
+		row := rowfile.Unquoted(line)
+		if len(row) == len(line) {
+			return false
+		}
+		rows = append(rows, row)
+	}
+	return hasCells(rows)
+}
+
+// hasOnlyTitles reports whether each line has a URL and at most a title, and the titles cannot be short codes.
+func (t *layout) hasOnlyTitles(lines [][]byte) (areTitles bool) {
+	for _, line := range lines {
+		cells, err := t.Split(line)
+		if err != nil || len(cells) > 2 || !startsURL().MatchString(cells[0]) {
+			return false
+		}
+		areTitles = areTitles || len(cells) == 2 && strings.Contains(strings.Trim(cells[1], spaces), " ")
+	}
+	return areTitles
+}
+
+// yourlsColumns are those of the table yourls_url, which phpMyAdmin exports without a header row.
+var yourlsColumns = []string{"keyword", "url", "title", "timestamp", "ip", "clicks"}
+
+var (
+	timestamp = lazy.Regexp(`^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)?$`)
+	digits    = lazy.Regexp(`^\d*$`)
+)
+
+// databaseTable returns a layout with yourlsColumns if the first line with a URL can be such a row, or else nil.
+// Below a text, which may be a header with unknown names, the row needs a timestamp.
+func (m *mapping) databaseTable(p *rowfile.Preview) *layout {
+	first := slices.IndexFunc(p.Lines, hasURL)
+	isInCell := first > 0 && bytes.Count(p.Lines[first-1], []byte(`"`))%2 == 1
+	if first < 0 || isInCell || m.Format != "" && m.Format != "yourls" {
+		return nil
+	}
+
+	for _, comma := range []byte(p.Separators) {
+		t := m.headless(yourlsColumns, "yourls", comma, p.Number(first))
+		cells, err := t.Split(p.Lines[first])
+		if err != nil || len(cells) != len(yourlsColumns) || !hasURL([]byte(cells[1])) || !t.has(fieldURL) {
+			continue
+		}
+
+		hasTime := timestamp().MatchString(cells[3]) && (cells[3] != "" || first == 0)
+		if m.Format != "" || hasTime && digits().MatchString(cells[5]) {
+			return t
+		}
+	}
+	return nil
+}

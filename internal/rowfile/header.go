@@ -1,0 +1,302 @@
+package rowfile
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// maxDataAbove is the number of rows above the header that may look like data, as a title with a URL does.
+const maxDataAbove = 5
+
+// Vocabulary is what the search for a header needs to know about the subject of a file.
+type Vocabulary struct {
+	// Meanings returns what each cell of a row would mean in the header.
+	Meanings func(cells []string) []Meaning
+	// IsData reports whether a row contains what the file is about, such as a URL.
+	IsData func(row []byte) bool
+}
+
+// Meaning is a set of facts about a cell.
+type Meaning int
+
+const (
+	Known  Meaning = 1 << iota // the caller reads a column of this name
+	Main                       // the caller needs that column
+	Chosen                     // the name proves that its row is the header, as one does that the user has given
+	Risky                      // the name suggests that its column must not be skipped
+	Value                      // the cell is data, whatever the rest of its row is
+)
+
+// Header is a row at the start of a table, read as its header.
+type Header struct {
+	Comma     byte
+	Names     []string // as they are written
+	Text      []byte   // the row, on one line
+	IsWrapped bool     // the row is quoted as a single cell
+	Line, End int      // the numbers of its first and last line
+	Width     int      // see widthOf
+	Known     int      // the number of known names
+
+	last       int // the index of End in the preview
+	meanings   []Meaning
+	covers     int // its width in the columns that the rows with data fill
+	isData     bool
+	belowBlank bool
+	above      []*Header // the rows that a reader skips
+}
+
+// Has reports whether any name has one of some meanings.
+func (h *Header) Has(m Meaning) bool {
+	return slices.ContainsFunc(h.meanings, func(own Meaning) bool { return own&m != 0 })
+}
+
+// isSure reports whether the names alone show that a row is a header.
+func (h *Header) isSure() bool { return h.Has(Chosen) || h.Known > 1 || h.covers > 1 && h.Has(Main) }
+
+// rank orders rows. Each member counts only if those before it are equal.
+type rank struct {
+	known   int // 0 for a single name, because a title or a cell can be "Links"
+	covers  int
+	meaning Meaning // Main, Known, or none
+	width   int
+}
+
+func (r rank) exceeds(other rank) bool {
+	return cmp.Or(r.known-other.known, r.covers-other.covers, int(r.meaning-other.meaning), r.width-other.width) > 0
+}
+
+func (h *Header) rank() rank {
+	r := rank{covers: h.covers, width: h.Width}
+	if h.Has(Chosen) {
+		r.known = MaxLine + h.Known // more than a row has cells
+	} else if h.Known > 1 {
+		r.known = h.Known
+	}
+
+	if h.Has(Main) {
+		r.meaning = Main
+	} else if h.Has(Known | Risky) {
+		r.meaning = Known
+	}
+	return r
+}
+
+// rankAmongRows is like rank, but does not count words that may be values as names. inTable says that a
+// header and data are above the row.
+func (h *Header) rankAmongRows(inTable bool) rank {
+	looksLikeHeader := h.Has(Chosen) || h.Known > 1 && h.Has(Main)
+	switch {
+	case h.isData && h.Width == 1 && h.meanings[0]&Value != 0: // below a bare URL, "Links" is a heading in a list
+		return rank{covers: h.covers, meaning: Main, width: h.Width}
+	case h.isData:
+		return rank{covers: h.covers, width: h.Width}
+	case inTable && !looksLikeHeader:
+		return rank{covers: h.covers}
+	}
+	return h.rank()
+}
+
+// FindHeader returns the row with the most known names, or else the first one that is as wide as the
+// table. It returns nil if that row is data. The caller decides whether a header without known names is
+// the heading of a list.
+func (p *Preview) FindHeader(v Vocabulary) *Header {
+	header := p.bestRow(v)
+	p.Padding = p.paddingOf(header, v)
+	if p.Padding == "" {
+		return header
+	}
+
+	p.Padded = header
+	p.removePadding()
+	return p.bestRow(v)
+}
+
+func (p *Preview) bestRow(v Vocabulary) (header *Header) {
+	filled := p.filledColumns(v)
+
+	var seen []*Header
+	var best rank // the highest of all rows, including those with data
+	dataRows, inTable := 0, false
+	for next := 0; next < len(p.Lines) && len(seen) < HeaderRows && dataRows <= maxDataAbove; {
+		var row *Header
+		row, next = p.rowAt(next, v, filled)
+		if row == nil {
+			continue
+		}
+
+		hasBegun := row.isData && header != nil && header.isSure()
+		hasEnded := !row.isData && dataRows > 0 && !slices.ContainsFunc(p.Lines[next:], v.IsData)
+		if hasBegun || hasEnded {
+			break
+		}
+
+		row.above = slices.Clip(seen)
+		row.belowBlank = len(seen) > 0 && row.Line > seen[len(seen)-1].End+1
+		seen = append(seen, row)
+		if row.isData {
+			dataRows++
+			inTable = header != nil && header.Width > 1
+		}
+
+		if r := row.rankAmongRows(inTable); r.exceeds(best) {
+			best = r
+			if !row.isData {
+				header = row
+				inTable = false
+			}
+		}
+	}
+	return header
+}
+
+// rowAt returns the row that starts in a line, or nil if it is empty or malformed, and the line after it.
+func (p *Preview) rowAt(first int, v Vocabulary, filled map[byte]map[int]bool) (row *Header, next int) {
+	last := first
+	for _, comma := range []byte(p.Separators) {
+		last = max(last, p.rowEnd(first, comma))
+	}
+
+	// Spreadsheets keep the line breaks in names, within quotes.
+	row = p.asHeader(bytes.Join(p.Lines[first:last+1], []byte(" ")), v, filled)
+	if row != nil {
+		row.last = last
+		row.Line = p.numbers[first]
+		row.End = p.numbers[last]
+	}
+	return row, last + 1
+}
+
+// asHeader splits a row at the separator that ranks it highest. It returns nil if the row is empty or malformed.
+func (p *Preview) asHeader(line []byte, v Vocabulary, filled map[byte]map[int]bool) (best *Header) {
+	if len(bytes.Trim(line, p.Separators+`"`+Spaces)) == 0 {
+		return nil
+	}
+
+	text := Unquoted(line)
+	for _, comma := range []byte(p.Separators) {
+		names, err := (&Dialect{Comma: comma}).Split(text)
+		if err != nil || len(names) == 0 {
+			continue
+		}
+
+		h := &Header{
+			Comma:     comma,
+			Names:     names,
+			Text:      text,
+			IsWrapped: len(text) < len(line) && len(names) > 1,
+			Width:     widthOf(names, nil),
+			covers:    widthOf(names, filled[comma]),
+			meanings:  v.Meanings(names),
+		}
+		for _, m := range h.meanings {
+			if m&Known != 0 {
+				h.Known++
+			}
+		}
+
+		// Among known names, one may mention a URL.
+		h.isData = v.IsData(text) && (h.Known < 2 || h.Has(Value))
+		if best == nil || h.rank().exceeds(best.rank()) {
+			best = h
+		}
+	}
+	return best
+}
+
+// filledColumns returns for each separator the columns in which a row with data has a value.
+func (p *Preview) filledColumns(v Vocabulary) map[byte]map[int]bool {
+	filled := map[byte]map[int]bool{}
+	for _, comma := range []byte(p.Separators) {
+		filled[comma] = map[int]bool{}
+		d := Dialect{Comma: comma}
+		for _, row := range p.rows(0, comma) {
+			if !v.IsData(row) {
+				continue
+			}
+
+			cells, _ := d.Split(Unquoted(row))
+			for i, cell := range cells {
+				if IsFilled(cell) {
+					filled[comma][i] = true
+				}
+			}
+		}
+	}
+	return filled
+}
+
+// widthOf returns the number of cells in some columns, or in all if none is given. It leaves
+// out empty cells, and labels such as "Website:" before their values. The first column of a
+// table counts even if its cell is empty, because a column of row numbers has no name.
+func widthOf(cells []string, columns map[int]bool) (width int) {
+	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
+	beforeValue := false
+	for i, cell := range slices.Backward(cells) {
+		cell = strings.Trim(cell, Spaces)
+		if cell == "" {
+			continue
+		}
+
+		hasColon := strings.HasSuffix(cell, ":")
+		if counts(i) && !(hasColon && beforeValue) {
+			width++
+		}
+		beforeValue = !hasColon
+	}
+
+	if width > 1 && counts(0) && !IsFilled(cells[0]) {
+		width++
+	}
+	return width
+}
+
+// SkipsData reports whether a row above the header has data.
+func (h *Header) SkipsData() bool { return hasData(h.above) }
+
+// SkipsCells reports whether a row above the header has several cells.
+func (h *Header) SkipsCells() bool {
+	return slices.ContainsFunc(h.above, func(row *Header) bool { return row.Width > 1 })
+}
+
+func hasData(rows []*Header) bool {
+	return slices.ContainsFunc(rows, func(row *Header) bool { return row.isData })
+}
+
+// Rival returns a skipped row that could be the header too, and would give more: data above h,
+// or the meaning of a column that h leaves open. It returns nil if there is none.
+func (h *Header) Rival() *Header {
+	if h.Has(Chosen) {
+		return nil
+	}
+
+	for at, other := range h.above {
+		isAsWide := other.covers >= h.covers
+		mayBeHeader := isAsWide || other.covers > 1 && other.Known >= h.Known && !h.belowBlank
+		addsData := isAsWide && !other.isData && hasData(h.above[at:])
+		if other.Width > 1 && mayBeHeader && (addsData || other.addsMeaningTo(h)) {
+			return other
+		}
+	}
+	return nil
+}
+
+// addsMeaningTo reports whether a row names a column that the header leaves open.
+func (h *Header) addsMeaningTo(header *Header) bool {
+	// A narrower row is a title, so only a risky name is a reason to ask.
+	isTitle := h.covers < header.covers
+
+	for i, m := range h.meanings {
+		var own Meaning
+		if i < len(header.meanings) {
+			own = header.meanings[i]
+		}
+
+		saysMore := own&Known == 0 && (m&Known != 0 || m&^own&Risky != 0)
+		if saysMore && (!isTitle || m&Risky != 0) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,57 @@
+package rowfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+var (
+	// comment matches a comment. A # within a word, as in sh#t, ends only that word, because a
+	// whole list may be one line.
+	comment = lazy.Regexp(`(^|\s)#.*`)
+	// objectStart matches the start of a JSON object, unless it is in a comment.
+	objectStart = lazy.Regexp(`(?m)^[^#\n]*\{\s*("[^"]*"|'[^']*'|\w+)\s*:`)
+	// bareWord matches a word without spaces or markup.
+	bareWord = lazy.Regexp(`^[^\s<>:|=]*[\pL\d][^\s<>:|=]*$`)
+)
+
+// Words returns every cell of a list of words, such as a blocklist. The list has no header, and one word per line.
+// Public lists also come as JSON arrays, or with commas between the words. Words refuses other formats, whose cells
+// would match nothing.
+func Words(r io.Reader) (words []string, err error) {
+	const want = "write one word per line, or a JSON array of strings"
+
+	decoded, err := Decode(r)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.ReadAtMost(decoded, "the file", textfile.MaxSize)
+	if err != nil {
+		return nil, err
+	}
+	if objectStart().Match(text) {
+		return nil, errors.New("the file has JSON objects: " + want)
+	}
+
+	for line := range strings.Lines(string(text)) {
+		line = comment().ReplaceAllString(line, "")
+		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
+			word, _, _ = strings.Cut(word, "#")
+			word = strings.Trim(strings.TrimSpace(word), `"'[] `)
+			if word != "" {
+				words = append(words, word)
+			}
+		}
+	}
+
+	if len(words) > 0 && !slices.ContainsFunc(words, bareWord().MatchString) {
+		return nil, fmt.Errorf("no entry is a single word; the first is %.40q: %s", words[0], want)
+	}
+	return words, nil
+}
