@@ -1,0 +1,22 @@
+package keyfile
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// mysql --batch quotes no cell, so two quotes in different rows may look like a cell of several lines.
+func TestStrayQuotesHideNoKey(t *testing.T) {
+	const file = "pin\tnote\n100001\t\"big\n100002\tplain\n100003\t27\"\n"
+	form := FormOf(client.Keyspace{Alphabet: "0123456789", Length: 6})
+	r := check.Must(Open(strings.NewReader(file), form, Options{Column: "pin"}))
+
+	var keys []string
+	for entry, err := r.Next(); err == nil; entry, err = r.Next() {
+		keys = append(keys, entry.Text)
+	}
+	check.DeepEqual(t, keys, []string{"100001", "100002", "100003"})
+}
