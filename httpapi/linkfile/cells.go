@@ -211,13 +211,6 @@ var (
 	noTime = lazy.Regexp(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00|(?i:no (expiry|expiration|end date|limit)|never expires)$)`)
 )
 
-// errorCell matches what spreadsheets show for a formula that has failed, in several languages.
-var errorCell = lazy.Regexp(`^(#(N/[ABD]|NV|I/T|YOK|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BUSY|CONNECT|UNKNOWN|SAKNAS|PUUTTUU|N/D|ARG|ADR|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
-
-func isErrorCell(cell string) bool {
-	return cell != "" && (cell[0] == '#' || cell[0] == 'E' || cell[0] == 'F') && errorCell().MatchString(cell)
-}
-
 // isBlank reports whether a cell is empty, or stands for an empty one.
 func isBlank(cell string) bool {
 	return cell == "" || len(cell) < 10 && blankWords[strings.ToLower(cell)]

@@ -96,8 +96,8 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 	return c
 }
 
-// nameIndex has the first column of each name, plus 1. It knows a name both as it is written and
-// in its normal form.
+// nameIndex has the first column of each name, plus 1. It knows a name as it is written, in its
+// normal form, and as written after a =.
 type nameIndex map[string]int
 
 func indexNames(wrapper string, names []string) nameIndex {
@@ -106,6 +106,7 @@ func indexNames(wrapper string, names []string) nameIndex {
 		name = strings.TrimPrefix(strings.Trim(name, spaces), wrapper)
 		name = strings.TrimPrefix(name, metaPrefix)
 		index[name] = i + 1
+		index["="+name] = i + 1
 		index[normal(name)] = i + 1
 	}
 

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
@@ -127,6 +128,7 @@ func (d *draft) fill() error {
 		d.addNote(notePaused)
 	}
 
+	d.noteLookalike()
 	d.addTargets()
 	d.includeLastDay()
 	fault := cmp.Or(d.setCodes(), d.checkPlaces(), d.setHistory())
@@ -205,44 +207,6 @@ func (d *draft) keepBasis() {
 	}
 }
 
-// keepOldReading gives the basis the values that 0.13.0 has read in a typed table. That release took the
-// table for the export of a product, and stored idempotency keys that a repeated import must meet.
-func (d *draft) keepOldReading() {
-	c := d.c
-	hadOtherTags := c.exact && !c.ownTags && strings.ContainsAny(c.cell(d.cells, fieldTags), ",|")
-	if c.lookalike == nil && !hadOtherTags {
-		return
-	}
-
-	d.keepBasis()
-	old := *c
-	old.ownTags = c.exact
-	if c.lookalike != nil {
-		old.product = c.lookalike
-		old.exact = false
-		d.basis.ForwardQuery = old.product.forwards
-		d.basis.URL, _ = cutHostPadding(old.cell(d.cells, fieldURL))
-	}
-
-	d.basis.Tags = nil
-	for _, at := range c.used {
-		if at >= len(d.cells) || c.about[at].added {
-			continue
-		}
-
-		switch cell := old.tidy(c.fields[at], d.cells[at]); c.fields[at] {
-		case fieldTitle:
-			d.basis.Title = cell
-		case fieldTags:
-			d.basis.Tags = append(d.basis.Tags, old.tags(cell)...)
-		case fieldForward:
-			if cell != "" {
-				d.basis.ForwardQuery, _ = flagOf(cell) // set has accepted it
-			}
-		}
-	}
-}
-
 // addNote adds a note about the row.
 func (d *draft) addNote(cause string, advice ...Advice) {
 	d.notes = append(d.notes, Message{cause, advice})
@@ -259,7 +223,7 @@ func (d *draft) isFailed(field, cell string) bool {
 	case fieldKey, fieldCode, fieldVisits, fieldTotal, fieldCreated, fieldUpdated: // see unmangled and past
 		return false
 	}
-	return isErrorCell(cell) && !d.c.verbatim && d.m.takes(d.c, field) && (!d.c.exact || field == fieldPassword)
+	return rowfile.IsError(cell) && !d.c.verbatim && d.m.takes(d.c, field) && (!d.c.exact || field == fieldPassword)
 }
 
 // includeLastDay lets a link work on the day that a table names as its end. The column

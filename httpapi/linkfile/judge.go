@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
 	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // maxStops limits the columns that the reason for a row names.
@@ -108,7 +109,7 @@ func (d *draft) riskOfText(name, value string) *risk {
 	case isBlank(value):
 	case isAmong(name, d.c.product.redirects) && !isUnset(value):
 		return riskRedirect
-	case isAddress(value), isErrorCell(value) &&
+	case isAddress(value), rowfile.IsError(value) &&
 		r == nil &&
 		slices.ContainsFunc(strings.Fields(wordsOf(name)), isVague):
 		if !d.c.isSettled() &&

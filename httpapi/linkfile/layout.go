@@ -94,7 +94,7 @@ func (m *mapping) meaningOf(c *columns, column int) (meaning rowfile.Meaning) {
 func (m *mapping) layoutOf(h *rowfile.Header) *layout {
 	t := &layout{
 		Table:     rowfile.Table{Dialect: rowfile.Dialect{Comma: h.Comma}, Width: len(h.Names), IsWrapped: h.IsWrapped},
-		reasons:   len(h.Names) > 1 && normal(h.Names[0]) == reasonColumn,
+		reasons:   len(h.Names) > 1 && isReason(h.Names[0]),
 		firstLine: h.End + 1,
 	}
 	t.headerRow = bytes.Clone(t.withoutReason(h.Text))
@@ -123,6 +123,9 @@ func (m *mapping) findTable(p *rowfile.Preview) (*layout, error) {
 	}
 
 	t, rows := m.layoutOf(h), p.Below(h)
+	if name := h.Names[0]; t.reasons && m.fieldOf(name) != "" && !slices.ContainsFunc(t.names, isReason) {
+		return nil, fmt.Errorf("line %d: a first column %q is read as the reasons of rejected rows: to import it, rename or move it", h.Line, name)
+	}
 	if t.has(fieldURL) && !t.isNarrow(rows) {
 		return t, cmp.Or(m.checkSkipped(h, t), atLine(h.Line, m.checkTable(t, rows)))
 	}
@@ -143,6 +146,8 @@ func (m *mapping) findTable(p *rowfile.Preview) (*layout, error) {
 	}
 	return headless, atLine(h.Line, err)
 }
+
+func isReason(name string) bool { return normal(name) == reasonColumn }
 
 // atLine adds a line to an error, unless that is nil.
 func atLine(line int, err error) error {

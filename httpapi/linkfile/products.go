@@ -6,8 +6,8 @@ import "slices"
 // risks. All names are in normal form.
 type product struct {
 	name string
-	// Each of signs is a set of columns that identifies the product. A name that is not in
-	// normal form must occur in exactly this spelling.
+	// Each of signs is a set of columns that identifies the product. A name after = must
+	// occur in exactly this spelling, which people do not type.
 	signs [][]string
 	// typedSigns are sets that people also type. Such a table is none of any product, but the idempotency
 	// keys of its rows are those of this one, see Row.Basis.
@@ -56,7 +56,7 @@ var products = []*product{
 		forwards:   true,
 		limit:      "maxvisits",
 		signs: [][]string{
-			{"longUrl", "shortCode"}, {"longUrl", "shortUrl"}, {"original_url", "short_code"},
+			{"=longUrl", "=shortCode"}, {"=longUrl", "=shortUrl"}, {"=original_url", "=short_code"},
 			{"longurl", "shortcode", "domain", "title", "tags"},
 			{"longurl", "shorturl", "createdat", "title", "tags", "visits"},
 			{"originalurl", "shortcode", "datecreated"},
@@ -67,9 +67,13 @@ var products = []*product{
 	{
 		// The table yourls_url. The columns source and target are those of the plugin,
 		// github.com/GautamGupta/YOURLS-Import-Export.
-		name:   "yourls",
-		signs:  [][]string{{"keyword", "url"}, {"source", "target"}, {"shorturl", "url", "timestamp"}, {"shorturl", "url", "clicks"}},
-		fields: map[string]string{"source": fieldShort},
+		name: "yourls",
+		signs: [][]string{
+			{"=keyword", "=url"}, {"keyword", "url", "timestamp"}, {"keyword", "url", "ip"}, {"source", "target"},
+			{"=shorturl", "url", "clicks"}, {"shorturl", "url", "timestamp"},
+		},
+		typedSigns: [][]string{{"keyword", "url"}, {"shorturl", "url", "clicks"}},
+		fields:     map[string]string{"source": fieldShort},
 	},
 	{ // all links, selected links, and the API: support.bitly.com, dev.bitly.com
 		name:       "bitly",
@@ -77,7 +81,7 @@ var products = []*product{
 		host:       "bit.ly",
 		signs: [][]string{
 			{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"},
-			{"long_url", "link"}, {"longurl", "link", "customlink"}, {"longurl", "link", "createdat"}, {"longurl", "link", "datecreated"},
+			{"=long_url", "link"}, {"longurl", "link", "customlink"}, {"longurl", "link", "createdat"}, {"longurl", "link", "datecreated"},
 		},
 		typedSigns: [][]string{{"longurl", "link"}},
 		harmless:   []string{"references"},

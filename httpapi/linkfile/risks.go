@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // risk is something that a link would lose without a column that is not imported.
@@ -101,7 +102,7 @@ func passesUnset(_ *draft, value string) bool { return isUnset(value) }
 
 // passesEnd passes what is no date, such as the end of a talk or of a route.
 func passesEnd(_ *draft, value string) bool {
-	return isUnset(value) || !dateIn().MatchString(value) && !isErrorCell(value)
+	return isUnset(value) || !dateIn().MatchString(value) && !rowfile.IsError(value)
 }
 
 // passesStatus passes all but the words for off. Others, such as done, draft and private,

@@ -27,11 +27,41 @@ func TestAnAliasMayBeAWordForYesOrNo(t *testing.T) {
 func TestNamesThatPeopleTypeAreNoSignOfAProduct(t *testing.T) {
 	const row = "\nk,https://a.test/,news;mail\n"
 	want := check.Must(linksOf("alias,url,tags"+row, Options{}))
-	for _, header := range []string{"Short code,Long URL,Tags", "Short code,Original URL,Tags", "short_code,long_url,tags", "alias,Long URL,Tags,Link"} {
+	for _, header := range []string{"Short code,Long URL,Tags", "Short code,Original URL,Tags", "short_code,long_url,tags", "Keyword,URL,Tags", "alias,Long URL,Tags,Link"} {
 		check.Equal(t, check.Must(linksOf(header+row, Options{KeepCodes: true})), want)
 	}
 
 	check.Contains(t, describe("Long URL,Tags,Domain,Short code,Title\nhttps://a.test/,,,k,\n", Options{}), `"forward_query":true`)
+}
+
+func TestOnlyItsOwnSpellingShowsYOURLS(t *testing.T) {
+	for header, want := range map[string]string{
+		"keyword,url":           "yourls",
+		"Keyword,URL,Timestamp": "yourls",
+		"shorturl,url,clicks":   "yourls",
+		"Keyword,URL":           "csv",
+		"Short URL,URL,Clicks":  "csv",
+	} {
+		f := check.Must(Open(strings.NewReader(header+"\nk,https://a.test/\n"), Options{}))
+		check.Equal(t, f.Format(), want)
+	}
+
+	got := check.Must(linksOf("Keyword,URL,Source\n,https://a.test/,google\n", Options{KeepCodes: true}))
+	check.Equal(t, got, `{"url":"https://a.test/"}`+"\n")
+}
+
+func TestATypedTableSaysIfItsProductWouldReadItOtherwise(t *testing.T) {
+	const advice = "--from yourls"
+	for cells, isOther := range map[string]bool{`,"a, b;c"`: true, "NULL,": true, `A;B,"a, b"`: false, "Bo's,a;b": false} {
+		got := describe("Keyword,URL,Title,Tags\nk,https://a.test/,"+cells+"\n", Options{KeepCodes: true})
+		check.Equal(t, strings.Contains(got, advice), isOther)
+	}
+}
+
+func TestTheMappingOfAColumnReasonIsNotDropped(t *testing.T) {
+	o := Options{Map: map[string]string{"Reason": "title"}}
+	check.Contains(t, describe("Reason,URL\nFair,https://a.test/\n", o), "rename or move it")
+	check.Contains(t, describe("reason,URL,Reason\nbusy,https://a.test/,Fair\n", o), `"title":"Fair"`)
 }
 
 func TestATypedVisitLimitNeedsNoVisits(t *testing.T) {

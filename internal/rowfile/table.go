@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 )
 
 // The faults of a row.
@@ -152,9 +151,6 @@ func (r Record) Padded() (text []byte) {
 	}
 	return text
 }
-
-// IsFilled reports whether a cell has more than spaces.
-func IsFilled(cell string) bool { return strings.Trim(cell, Spaces) != "" }
 
 // isRule reports whether a record is the line that Markdown and database shells draw below a header.
 func isRule(record []byte) bool {
