@@ -48,6 +48,9 @@ func (o *objects) next() (Row, error) {
 	case '{':
 		row.Names = []string{}
 		for name, member := range jsonscan.Parts(value) {
+			if member[0] == '{' || member[0] == '[' { // it has no text that a caller could use
+				member = []byte("null")
+			}
 			row.Names = append(row.Names, Normal(name))
 			row.Cells = append(row.Cells, strings.Trim(jsonscan.Text(member), Spaces))
 		}

@@ -66,7 +66,25 @@ func Text(r io.Reader) (*bufio.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return extent.CSV(func(cell xlsx.Cell, _, _ int) string { return cell.Text }), nil
+	return extent.CSV(savedText), nil
+}
+
+// exactDigits is the number of digits that spreadsheets keep. They replace the others with zeros.
+const exactDigits = 15
+
+// savedText returns the text of a cell. If that may be wrong, it has the form by which callers know such a
+// cell in CSV: 1.23456789012345E+18 for a rounded number, and #N/A for a formula without a result.
+func savedText(cell xlsx.Cell, _, _ int) string {
+	text := cell.Text
+	isLongNumber := cell.Converted && len(text) > exactDigits && strings.Trim(text, "0123456789") == ""
+
+	switch {
+	case cell.Uncomputed:
+		return "#N/A"
+	case isLongNumber && strings.Trim(text[exactDigits:], "0") == "":
+		return fmt.Sprintf("%s.%sE+%d", text[:1], text[1:exactDigits], len(text)-1)
+	}
+	return text
 }
 
 // Extent is the columns of a sheet that have values.

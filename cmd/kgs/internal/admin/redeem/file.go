@@ -65,8 +65,8 @@ func referenceColumn(names []string) (string, error) {
 	return "", errors.New("no column is named reference: give that name to the one with the references, such as the ids of the orders")
 }
 
-// rounded matches what a spreadsheet saves of a long number.
-var rounded = lazy.Regexp(`^\d([.,]\d+)?E\+\d+$`)
+// reformatted matches what a spreadsheet saves of a long number, and pandas of any in a column with gaps.
+var reformatted = lazy.Regexp(`^(\d([.,]\d+)?E\+\d+|\d+\.0)$`)
 
 // next returns the next row, or io.EOF.
 func (f file) next() (entry, error) {
@@ -86,12 +86,14 @@ func (f file) next() (entry, error) {
 	case e.fault != nil:
 	case e.code == "":
 		e.fault = errors.New("the row has no code")
-	case e.reference == "":
+	case e.reference == "", e.reference == "NULL", e.reference == `\N`:
 		e.fault = errors.New("the row has no reference")
 	case row.Cell(undoneName) != "":
 		e.fault = errors.New("the row says that the redemption was undone: remove the row")
-	case rounded().MatchString(e.reference):
-		e.fault = errors.New("a spreadsheet has rounded the reference: export the file again, and do not save it in a spreadsheet")
+	case rowfile.IsError(e.reference):
+		e.fault = errors.New("the reference is a formula that has failed, or that has no result: correct it in a spreadsheet")
+	case reformatted().MatchString(e.reference):
+		e.fault = errors.New("a spreadsheet has changed the reference: export the file again as text, and do not save it in a spreadsheet")
 	}
 	return e, nil
 }

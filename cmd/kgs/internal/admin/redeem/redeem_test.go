@@ -14,8 +14,15 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
+
+// workbook returns a workbook with the code A and a cell for its reference.
+func workbook(reference string) string {
+	sheet := xlsxtest.Sheet{Name: "Orders", Rows: xlsxtest.Rows("code|reference", "A|"+reference)}
+	return string(xlsxtest.Book{Sheets: []xlsxtest.Sheet{sheet}}.File())
+}
 
 func TestFormsOfAFile(t *testing.T) {
 	for text, want := range map[string]string{
@@ -28,12 +35,19 @@ func TestFormsOfAFile(t *testing.T) {
 		"code,reference,undone_at\nA,'@1,\nB,2,2030-01-01\n":  "2 A @1|3 the row says that the redemption was undone",
 		"code,reference\nA,'@1\n":                             "2 A '@1|",
 		"A,1\nB\n,3\nD,4,5\n":                                 "1 A 1|2 the row has no reference|3 the row has no code|4 3 cells",
-		"A,1.23457E+11\n":                                     "1 a spreadsheet has rounded",
+		"A,1.23457E+11\n":                                     "1 a spreadsheet has changed",
 		"code,order_id,order_no\nA,1,2\n":                     "line 1: no column is named reference",
 		"voucher,order\nA,1\n":                                "line 1: no column is named code",
 		"Voucher,Amount\nA,10\n":                              "line 1 is no header that names the columns",
-		"A\nB\n":                                              "want the columns code and reference",
-		"A,1,9.90\nB,2,5\n":                                   "want the columns code and reference",
+		"A,1001.0\n":                                          "1 a spreadsheet has changed",
+		"A,1\nB,NULL\nC,\\N\n":                                "2 the row has no reference|3 the row has no reference",
+		"A,1\nB,#N/A\n":                                       "2 the reference is a formula that has failed",
+		`{"code":"A","order":{"id":1}}`:                       "1 the row has no reference",
+		workbook("<c><f>C2</f></c>"):                          "2 the reference is a formula that has failed",
+		workbook("<c><v>1.23456789012345E+18</v></c>"):        "2 a spreadsheet has changed",
+		workbook("<c><v>1234567890123456789</v></c>"):         "2 A 1234567890123456789|",
+		"A\nB\n":            "want the columns code and reference",
+		"A,1,9.90\nB,2,5\n": "want the columns code and reference",
 	} {
 		var got strings.Builder
 		f, err := openFile(strings.NewReader(text))
