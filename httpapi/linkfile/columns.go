@@ -20,7 +20,7 @@ type columns struct {
 
 	exact     bool // kgs wrote the file, so every character counts
 	export    bool // it is an export of kgs; its domains are kept without --keep-domains
-	ownTags   bool // it is an export, or what is left of one, so a tag may have a comma
+	ownTags   bool // it is an export, or may be what is left of one, so a tag may have a comma
 	flagAlias bool // the column alias says whether the key is an alias
 	ruleCode  bool // the column code may contain HTTP statuses instead of short codes
 	typed     bool // JSON members, to which Inert was not applied
@@ -90,7 +90,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 		c.fields[index.column("code")] == fieldCode &&
 		slices.ContainsFunc(ruleNames, index.has)
 	c.exact = c.product == generic && c.has(fieldKey) && index.has("url")
-	c.ownTags = c.exact && (c.export || slices.ContainsFunc(exportNames, index.has))
+	c.ownTags = c.exact && (c.export || m.Restore || slices.ContainsFunc(exportNames, index.has))
 	c.markDerived(index)
 	c.correctBitlyLink()
 	return c

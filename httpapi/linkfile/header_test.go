@@ -62,6 +62,7 @@ func TestHeaderIsFoundBeforeTheURLs(t *testing.T) {
 		"a named title":      {"Title,Spring,\nWas,URL,Who\nx,https://a.test/,Bo\n", bare},
 		"a title as wide":    {"Owner,Bo\n\nURL,Was\nhttps://a.test/,x\n", bare},
 		"a title, expiry":    {"Links that expire\nURL\nhttps://a.test/\n", bare},
+		"a title, one cell":  {"Links\nPage;Was\nhttps://a.test/;\n", bare},
 		"a repeated title":   {"Name,Page\nA,https://a.test/\nName,Page\nA,https://a.test/\n", titled + titled},
 	} {
 		got, err := linksOf(c.file, Options{})

@@ -140,7 +140,10 @@ func (p *Preview) bestRow(v Vocabulary) (header *Header) {
 			inTable = header != nil && header.Width > 1
 		}
 
-		if r := row.rankAmongRows(inTable); r.exceeds(best) {
+		// "Links" is a title above a row that splits like the data, even if the data leaves its other cells empty.
+		isBelowTitle := header != nil && len(header.Names) == 1 && !header.isSure() && dataRows == 0 && p.splitsLike(row, v)
+
+		if r := row.rankAmongRows(inTable); r.exceeds(best) || isBelowTitle {
 			best = r
 			if !row.isData {
 				header = row
@@ -149,6 +152,16 @@ func (p *Preview) bestRow(v Vocabulary) (header *Header) {
 		}
 	}
 	return header
+}
+
+// splitsLike reports whether a row has several names, and the rows with data below it all have as many cells.
+func (p *Preview) splitsLike(h *Header, v Vocabulary) bool {
+	rows := slices.DeleteFunc(p.Below(h), func(row []byte) bool { return !v.IsData(row) })
+	d := Dialect{Comma: h.Comma}
+	return h.Width > 1 && len(rows) > 0 && !slices.ContainsFunc(rows, func(row []byte) bool {
+		cells, _ := d.Split(row)
+		return len(cells) != len(h.Names)
+	})
 }
 
 // rowAt returns the row that starts in a line, or nil if it is empty or malformed, and the line after it.
