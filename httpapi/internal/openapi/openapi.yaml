@@ -298,6 +298,9 @@ paths:
       description: |
         A code must meet all filters. The codes of a batch come in the order of issue, and the batches in no particular order. A page can be
         short or empty although more pages follow. On the last page, `next_cursor` is null. The node writes each request to its audit log.
+
+        For each page, kgs examines about 20,000 codes and batches. Each page shows the states at the moment when it is read, so a batch that is
+        issued meanwhile may be missing, or appear in part.
       parameters: [KeyspaceName, CodeLimit, PageCursor, OfTake, WithLabel, InState, Consistency]
       x-codes: [keyspace_not_found, not_redeemable, take_not_found, upgrade_pending]
       responses:
@@ -421,7 +424,8 @@ paths:
         `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an editor's or an admin's.
 
         The deletion is not atomic: if a link is edited during its step, kgs checks again whether it matches. After an error, retry the request. A retry
-        deletes the links that match then, so an `Idempotency-Key` is validated but not used. Set `created_before` to spare new links.
+        deletes the links that match then, so an `Idempotency-Key` is validated but not used. To spare new links, read `newest` from a dry
+        run, and set `created_before` to one millisecond later.
       parameters: [Idempotency-Key]
       requestBody:
         required: true
@@ -480,7 +484,8 @@ paths:
         `POST /v1/links/batch`. Each `link` has the idempotency key that the command would give it, so a retry creates no second link.
 
         A file has at most 32 MiB, also after gunzip, and 250,000 rows. A workbook unpacks to at most 64 MiB. Reading may take 20 seconds.
-        Other files are `body_too_large`, and damaged ones `invalid_request`. A node reads one file per core at a time.
+        Other files are `body_too_large`, and damaged ones `invalid_request`. A node reads one file per core at a time. It reads files in memory,
+        so two large workbooks at once can exceed a memory limit of 256 MiB.
       requestBody:
         required: true
         content:
@@ -680,7 +685,7 @@ paths:
       operationId: deleteDomain
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a domain
-      description: It must have no links, tokens or webhooks. Its host then serves the default domain. For one of the `former_hosts`, this deletes its certificate.
+      description: It must have no links, tokens or webhooks. If it has ever had a link, its host then answers 404; otherwise the host serves the default domain. For one of the `former_hosts`, this deletes its certificate.
       parameters: [HostName, Idempotency-Key]
       x-codes: [domain_not_found, domain_in_use, idempotency_mismatch, too_many_records]
       responses:
@@ -2445,7 +2450,7 @@ components:
         title: &title {type: string, maxLength: 512}
         tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
         expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`. It is kept with its statistics for as long as `/v1/cluster/retention` says, by default for ever.'}
-        ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. It sets `expires_at`, so the link is deleted some time later. Not with `expires_at`.'}
+        ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. It sets `expires_at`. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
         max_visits: &maxVisits {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
         paused: &paused {type: boolean, description: 'A paused link returns 404 `link_paused`, but keeps its key and its statistics. false resumes it.'}
@@ -2453,16 +2458,16 @@ components:
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
         password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
         password_hash: &passwordHash {type: string, description: 'Instead of `password`: a hash from an export, or a bcrypt hash with a cost of at most 12.'}
-        find_if_exists: {type: boolean, description: 'Return an existing link with the same URL, `redirect`, `forward_query`, `rules` and limits, at least these tags and no password, if there is one. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl` or a password.'}
+        find_if_exists: {type: boolean, description: 'Return an existing link with the same URL, `redirect`, `forward_query`, `rules` and limits, at least these tags and no password, if there is one. A paused link is found only with `paused`. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl` or a password.'}
         history: {$ref: '#/components/schemas/LinkHistory'}
     LinkHistory:
       type: object
-      description: 'The past of a link that moves in from elsewhere. It needs the role `editor`. All members but `owner` give 409 `upgrade_pending` until all nodes are upgraded, and cannot be combined with `find_if_exists`.'
+      description: 'The past of a link that moves in from elsewhere. It needs the role `editor`. All members but `owner` give 409 `upgrade_pending` until all nodes are upgraded, and cannot be combined with `find_if_exists`. A link that already exists keeps its history.'
       additionalProperties: false
       properties:
-        created_at: {$ref: '#/components/schemas/OptionalTime', description: 'Not in the future, and not with `ttl`. With it, `expires_at` can be in the past, as far as the cluster keeps expired links.'}
+        created_at: {$ref: '#/components/schemas/OptionalTime', description: 'At most a minute in the future, and not with `ttl`. With it, `expires_at` can be in the past, as far as the cluster keeps expired links.'}
         updated_at: {$ref: '#/components/schemas/OptionalTime', description: 'The last edit, from `created_at` until now. It needs `created_at`.'}
-        owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
+        owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request. The link counts towards the `max_links` of its owner, but is created even beyond that limit.'}
         created_by: {type: string, maxLength: 64, description: 'Only for an admin. If an editor sends the link, the editor is its creator. If an admin sends it, the default is the owner of the link.'}
         updated_by: {type: string, maxLength: 64, description: 'Only for an admin. It needs `updated_at`.'}
         visits: {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'How much of `max_visits` is used. It needs `max_visits`, and may use it up.'}
@@ -2715,7 +2720,7 @@ components:
       type: object
       required: [keep_expired]
       properties:
-        keep_expired: &keepExpired {type: string, description: 'Whole days from `30d`, the default, to `36500d`; or `forever`.'}
+        keep_expired: &keepExpired {type: string, description: 'Whole days from `30d` to `36500d`; or `forever`, the default.'}
     SetRetention:
       type: object
       required: [keep_expired]
@@ -2756,7 +2761,7 @@ components:
       properties:
         links: {type: array, items: Link}
         total: {type: integer, format: int64, description: The number of matching links on all pages. Only with `include=total`.}
-        total_exact: {type: boolean, description: False if `total` is an estimate.}
+        total_exact: {type: boolean, description: 'False if `total` is an estimate. It is exact for all links, and for those of one owner or one tag. With other filters, it is exact if kgs must scan at most 5,000 links; otherwise kgs estimates it from the first 5,000 links by key.'}
         cursors: {type: array, items: {type: string}, description: 'Only with `after`: the cursor after each link in that order. Decoded as base64url, their bytes sort in that order.'}
         progress: {$ref: '#/components/schemas/ListProgress'}
         next_cursor: {$ref: '#/components/schemas/Cursor'}

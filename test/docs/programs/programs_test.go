@@ -1,10 +1,10 @@
 // Package programs checks that the Go programs in the last release's manual still compile and work.
 //
-// Each testdata/*/program.go is an exact copy from 0.13.0:
+// Each testdata/*/program.go is an exact copy from 0.13.0. The pages are in its folder docs:
 //
-//	first    docs/http-api.md
-//	pool     docs/guides/keys.md
-//	tls      docs/reference/http.md
+//	first    http-api.md
+//	pool     guides/keys.md
+//	tls      reference/http.md
 //	shop     docs/examples/shop/shop.go
 //	client   httpapi/client/example_test.go
 //	cluster  cluster/example_test.go

@@ -93,7 +93,7 @@ func TestGuidePrivateCluster(t *testing.T) {
 		prelude: variables + privateMachines + clientTools + proc.PatientDrill,
 		leaves:  []string{"root@127.0.0.11", "root@127.0.0.12", "root@127.0.0.13"},
 		detour: detour{
-			page:    "docs/reference/http.md",
+			page:    "docs/examples/clients.md",
 			section: "Clients with a private CA",
 			before:  "8. Check the backups",
 		},
@@ -135,6 +135,9 @@ func TestGuidePrivateCluster(t *testing.T) {
 	}.run(t)
 }
 
+// newEnoughPython is a program that fails if Python cannot run the client.
+const newEnoughPython = "import ssl, sys; sys.exit(sys.version_info < (3, 10))"
+
 // missingLanguages returns the languages whose tools are not installed, and reports each as a skipped subtest.
 func missingLanguages(t *testing.T, root, python string) (missing []string) {
 	const newEnoughNode = "process.exit(parseInt(process.versions.node) >= 20 ? 0 : 1)"
@@ -153,7 +156,7 @@ func missingLanguages(t *testing.T, root, python string) (missing []string) {
 		{
 			name:  "Python",
 			needs: "Python 3.10 with the module ssl",
-			probe: []string{python, "-c", "import ssl, sys; sys.exit(sys.version_info < (3, 10))"},
+			probe: []string{python, "-c", newEnoughPython},
 		},
 	} {
 		err := exec.CommandContext(t.Context(), language.probe[0], language.probe[1:]...).Run()

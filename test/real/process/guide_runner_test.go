@@ -31,6 +31,7 @@ import (
 // is ready, as if the reader had opened another terminal. All processes end with the test.
 type guide struct {
 	page    string
+	section string   // the heading of the only section that runs; "": the whole page
 	varies  []string // regular expressions for output that differs between runs, such as keys
 	replace []string // pairs of old and new text, for what a test cannot have, such as other machines
 	leaves  []string // what it may create in the clone outside bin, where it could be in the way of the next guide
@@ -126,6 +127,9 @@ func movePorts(text string, free []int) string {
 // read returns the page with its detour, and without the sections that are left out. These end at the next heading.
 func (g guide) read(t *testing.T) string {
 	page := readPage(t, g.page)
+	if g.section != "" {
+		page = readSection(t, g.page, g.section)
+	}
 	if g.detour.page != "" {
 		page = g.detour.insertInto(t, page)
 	}
@@ -142,17 +146,24 @@ func (g guide) read(t *testing.T) string {
 
 // insertInto returns the text of a guide with the detour's section in its place.
 func (d detour) insertInto(t *testing.T, text string) string {
-	_, rest, found := strings.Cut(readPage(t, d.page), "\n## "+d.section+"\n")
-	if !found {
-		t.Fatalf("%s has no section %q", d.page, d.section)
-	}
-	section, _, _ := strings.Cut(rest, "\n## ")
+	section := readSection(t, d.page, d.section)
 
 	heading := "\n## " + d.before + "\n"
 	if !strings.Contains(text, heading) {
 		t.Fatalf("the guide has no section %q", d.before)
 	}
 	return strings.Replace(text, heading, section+heading, 1)
+}
+
+// readSection returns the text below a heading of the second level, up to the next such heading.
+func readSection(t *testing.T, page, heading string) string {
+	_, rest, found := strings.Cut(readPage(t, page), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", page, heading)
+	}
+
+	section, _, _ := strings.Cut(rest, "\n## ")
+	return section
 }
 
 func readPage(t *testing.T, name string) string {

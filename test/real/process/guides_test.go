@@ -1,8 +1,11 @@
 package process
 
 import (
+	"cmp"
 	"encoding/pem"
 	"fmt"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -38,10 +41,27 @@ func TestGuideKeys(t *testing.T) {
 	guide{
 		page: "docs/guides/keys.md",
 		varies: []string{
-			`(?m)^[4-9]\d{5}$`, `"[4-9]\d{5}"`, // keys that are not excluded
+			`(?m)^[1-9]\d{5}$`, `"[1-9]\d{5}"`, // keys
 			`"receipt":"[^"]+"`,
 			// The pool fetches keys in advance, and a busy machine can make it repeat a request.
-			`(?m)^issued +\d{4,5}$`, `(?m)^left +5\d{5}$`, `\d+ issued \+ 5\d{5} left.* \+ 300000 excluded`,
+			`(?m)^issued +\d{4,5}$`, `(?m)^left +8\d{5}$`, `\d+ issued \+ 8\d{5} left.* = 900000`,
+		},
+	}.run(t)
+}
+
+func TestGuideReplaceATable(t *testing.T) {
+	t.Parallel()
+	python := cmp.Or(os.Getenv("KGS_PYTHON"), "python3")
+	if err := exec.CommandContext(t.Context(), python, "-c", newEnoughPython).Run(); err != nil {
+		t.Skipf("the guide's program needs Python 3.10 with the module ssl: %v", err)
+	}
+
+	guide{
+		page: "docs/guides/replace-a-table.md",
+		replace: []string{
+			"ADMIN_TOKEN", "$(sed -n 's/^ *export KGS_TOKEN=//p' .dev.log)",
+			"python3 ", "'" + python + "' -B ",
+			"token=token", "token=token, timeout=120", // for a busy machine
 		},
 	}.run(t)
 }
@@ -49,7 +69,8 @@ func TestGuideKeys(t *testing.T) {
 func TestGuideVouchers(t *testing.T) {
 	t.Parallel()
 	guide{
-		page:    "docs/guides/vouchers.md",
+		page:    "docs/vouchers.md",
+		section: "Try it",
 		varies:  []string{`\b[0-9A-Z]{4}(?:-[0-9A-Z]{4}){3}\b`},
 		prelude: losesFirstAnswer,
 		replace: []string{"bin/kgs codes redeem", "loses_first_answer bin/kgs codes redeem"},

@@ -18,7 +18,7 @@ const (
 	privateGuide = "docs/guides/private-cluster.md"
 
 	// Step 7 of the guide sends its reader to the programs in this section.
-	programsPage    = "docs/reference/http.md"
+	programsPage    = "docs/examples/clients.md"
 	programsHeading = "Clients with a private CA"
 )
 
