@@ -26,13 +26,17 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	wantRun(t, cli.ExitOK, "keyspace create orders"+form)
 	known := kgs.Run(t, "", strings.Fields(take)...).Want(t, cli.ExitOK).Stdout
 	file := filepath.Join(t.TempDir(), "night.backup")
+	wantRun(t, cli.ExitOK, "keyspace create refunds"+form)
 	wantRun(t, cli.ExitOK, "snapshot save "+file)
 	wantRun(t, cli.ExitOK, "snapshot inspect "+file, "orders: count from position", command)
 
 	// The restore needs no floor, and prints the steps in their order.
 	t.Setenv("KGS_ADDR", oneNode(t))
 	rest := wantRun(t, cli.ExitOK, "snapshot restore "+file)
-	for _, step := range []string{"1. Stop", "pools included", "Repeat each", "also those that were only printed", command, "kgs keyspace confirm"} {
+	for _, step := range []string{
+		"1. Stop", "pools included", "Repeat each", "also those that were only printed", command,
+		"Export all keys of refunds", "Resume refunds", "repeat its exclusions", "kgs keyspace confirm",
+	} {
 		check.Contains(t, rest, step)
 		_, rest, _ = strings.Cut(rest, step)
 	}
@@ -46,6 +50,8 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	wantRun(t, cli.ExitLocal, resume(""), "add --yes", "orders stays suspended")
 	wantRun(t, cli.ExitLocal, resume("order_no\n"), "add --yes")
 	wantRun(t, cli.ExitLocal, resume("1\n2\n")+" --skip-invalid --yes", "orders stays suspended")
+	wantRun(t, cli.ExitServer, resume("123456\n12345\n")+" --skip-invalid --yes", `such as "12345" in line 2`, "orders stays suspended")
+	wantRun(t, cli.ExitLocal, resume("1799124553\n1799124554\n"), "no key of length 6", "add --yes", "orders stays suspended")
 	wantRun(t, cli.ExitOK, resume("123456\n")+" --dry-run")
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace orders "+clitest.WriteFile(t, "7654321\n"))
 	wantRun(t, cli.ExitLocal, "keys exclude - --resume", "needs --keyspace")
@@ -53,10 +59,16 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 
 	wantRun(t, cli.ExitOK, resume("1234567\n"+known), "new 1 known 1 invalid 0 maybe issued 0", "orders is resumed")
 	wantRun(t, cli.ExitOK, take)
-	wantRun(t, cli.ExitOK, resume("1234567\n"), "was not suspended")
+	wantRun(t, cli.ExitOK, resume("1234567\n")+" --yes", "was not suspended")
+
+	// Aliases resemble no key, and can be skipped.
+	withAlias := "keys exclude --keyspace refunds --resume " + clitest.WriteFile(t, "123456\nsummer-sale\n")
+	wantRun(t, cli.ExitServer, withAlias, "or add --skip-invalid", "refunds stays suspended")
+	wantRun(t, cli.ExitOK, withAlias+" --skip-invalid", "refunds is resumed")
 
 	// The lost cluster may have had more key spaces.
-	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins starts suspended", "kgs keyspace confirm")
+	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins starts suspended", "pools included", "repeat lost exclusions", "kgs keyspace confirm")
+	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins is suspended", "pools included")
 	wantRun(t, cli.ExitOK, "keyspace confirm", "no longer start suspended")
 	wantRun(t, cli.ExitOK, "keyspace confirm", "nothing to confirm")
 	wantRun(t, cli.ExitServer, "keys take --keyspace pins", "keyspace_suspended")

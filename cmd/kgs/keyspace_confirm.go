@@ -73,5 +73,5 @@ func askIfComplete(ctx context.Context, s *remote.Session, question *cli.Questio
 
 // suspendedText says how the suspension of a key space ends.
 func suspendedText(k client.Keyspace) string {
-	return fmt.Sprintf("it issues no keys until an admin supplies those in use: '%s'", shelltext.ResumeCommand(k.Name))
+	return fmt.Sprintf("it issues no keys; follow the steps in 'kgs help keys exclude', which end with '%s'", shelltext.ResumeCommand(k.Name))
 }

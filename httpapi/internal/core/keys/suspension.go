@@ -52,11 +52,11 @@ func parseSuspension(text *string) (uint64, error) {
 
 // suspendedNote explains why a key space that a request has created, or has found to exist, issues no keys.
 func suspendedNote(name string, isNew bool) string {
-	resume := shelltext.ResumeCommand(name)
+	steps := shelltext.ResumeSteps(name)
 	if !isNew {
-		return fmt.Sprintf("%s is suspended after a disaster, and issues no keys until an admin runs '%s'", name, resume)
+		return fmt.Sprintf("%s is suspended after a disaster, and issues no keys: %s", name, steps)
 	}
-	return fmt.Sprintf("%s starts suspended, because a disaster may have lost a key space with the same keys: "+
-		"run '%s' with the keys in use, or with an empty file if there are none; "+
-		"once no key space is missing, run 'kgs keyspace confirm'", name, resume)
+	return fmt.Sprintf("%s starts suspended, because a disaster may have lost a key space with the same keys: %s; "+
+		"if the key space is really new, use an empty file and --yes; "+
+		"once no key space is missing, run 'kgs keyspace confirm'", name, steps)
 }

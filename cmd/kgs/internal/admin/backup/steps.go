@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -12,20 +13,21 @@ import (
 // DisasterSteps returns what an admin has to do about the key spaces after a disaster.
 //
 // The order matters. A program that still runs can store a key from its pool after the export, and kgs would
-// issue that key again.
+// issue that key again. And each resume follows its own export, because the next export may overwrite FILE.
 func DisasterSteps(spaces []FloorCost) []string {
 	const (
 		exclude = "Repeat each 'kgs keys exclude' that may be lost."
-		confirm = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, and do what that prints. " +
+		confirm = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, " +
+			"repeat its exclusions, and do what the creation prints. " +
 			"Then run 'kgs keyspace confirm'. Until you do, new small key spaces start suspended."
 	)
 
-	var names, exports, resumes []string
+	var names, resumes []string
 	for _, space := range spaces {
 		if space.Suspended {
 			names = append(names, space.Keyspace)
-			exports = append(exports, exportStep(space))
-			resumes = append(resumes, fmt.Sprintf("Resume %s: '%s'.", space.Keyspace, shelltext.ResumeCommand(space.Keyspace)))
+			resume := fmt.Sprintf("Resume %s: '%s'.", space.Keyspace, shelltext.ResumeCommand(space.Keyspace))
+			resumes = append(resumes, exportStep(space), resume)
 		}
 	}
 	if len(names) == 0 {
@@ -33,9 +35,7 @@ func DisasterSteps(spaces []FloorCost) []string {
 	}
 
 	stop := fmt.Sprintf("Stop every program that holds keys of %s, pools included. Start them again only after the resume.", display.Enumerate(names))
-	steps := append([]string{stop, exclude}, exports...)
-	steps = append(steps, resumes...)
-	return append(steps, confirm)
+	return slices.Concat([]string{stop, exclude}, resumes, []string{confirm})
 }
 
 // exportStep says where the keys in use of a suspended key space can be found.

@@ -2,7 +2,6 @@ package exclude
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -61,23 +60,29 @@ func (r *run) excludeInUse(ctx context.Context) error {
 		return r.report.print(nil)
 	}
 
-	if err := r.finish(err); err != nil || r.report.New+r.report.Known > 0 {
+	if err := r.finish(err); err != nil || r.report.New+r.report.Known > r.source.Longer() {
 		return err
 	}
 	return r.confirmNoKeys()
 }
 
-// confirmNoKeys returns an error unless the user says that no key is in use. An export that has failed leaves
-// an empty file too.
+// confirmNoKeys returns an error unless the user says that no key of the key space's present lengths is in use.
+// An export that has failed leaves an empty file too. And any long number passes for a longer key, such as a
+// timestamp from the wrong column.
 func (r *run) confirmNoKeys() error {
+	missing := "key"
+	if r.source.Longer() > 0 {
+		missing = fmt.Sprintf("key of length %d", r.space.Length)
+	}
+
 	question := r.options.question
 	switch {
 	case question.IsConfirmed():
 		return nil
 	case !question.IsDue():
-		return cli.Local(errors.New("the file has no keys; check the export that wrote it, or add --yes if no key is in use"))
+		return cli.Local(fmt.Errorf("the file has no %s; check the export that wrote it, or add --yes if no %[1]s is in use", missing))
 	}
 
-	fmt.Fprintf(r.session.Stderr, "The file has no keys. If keys of %s are in use, kgs can issue them again.\n", r.space.Name)
-	return question.Ask("Is no key in use?", "nothing was changed")
+	fmt.Fprintf(r.session.Stderr, "The file has no %s. If such keys of %s are in use, kgs can issue them again.\n", missing, r.space.Name)
+	return question.Ask(fmt.Sprintf("Is no %s in use?", missing), "the file was not accepted")
 }

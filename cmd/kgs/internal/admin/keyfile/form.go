@@ -71,6 +71,16 @@ func (f Form) isEmpty(cell string) bool {
 
 func (f Form) mayGrow() bool { return f.longest > f.space.Length }
 
+// isLonger reports whether a key has a length that the key space has not reached.
+func (f Form) isLonger(key string) bool {
+	return len(key) > f.space.KeyLength()+f.current-f.space.Length
+}
+
+// mayBeDamagedKey reports whether a text is no key in any spelling, but may have been made from one.
+func (f Form) mayBeDamagedKey(text string) bool {
+	return !f.isKey(text) && (f.diagnose(text) != unknown || f.hasNumberIn(text))
+}
+
 // resembles reports whether a text is a key, or what has become of one.
 func (f Form) resembles(text string) bool {
 	if f.isKey(text) || f.isTooShort(text) || f.hasOtherPrefix(text) {
