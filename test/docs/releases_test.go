@@ -10,14 +10,14 @@ import (
 )
 
 // The program, the clients and the chart are built by different tools, so each has its own copy of
-// the number. The table of formats is the original.
+// the number. The table of releases is the original.
 func TestFilesFollowTheTableOfReleases(t *testing.T) {
 	text := func(name string) string { return string(check.Must(os.ReadFile("../../" + name))) }
 
 	firstRows := regexp.MustCompile(`\| (\S+) \| not yet released .*\n\| \S+ \| (\w+) \|`)
-	match := firstRows.FindStringSubmatch(text("docs/reference/older-releases.md"))
+	match := firstRows.FindStringSubmatch(text("docs/upgrading.md"))
 	if match == nil {
-		t.Fatal("the table in docs/reference/older-releases.md must start with the coming release, and then the newest")
+		t.Fatal("the table in docs/upgrading.md must start with the coming release, and then the newest")
 	}
 	coming, newestCommit := match[1], match[2]
 

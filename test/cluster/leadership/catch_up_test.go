@@ -23,6 +23,9 @@ func writeSteadily(t *testing.T, n *cluster.Node, d time.Duration) {
 	all.Wait()
 }
 
+// A follower that lags gets 64 entries per round trip, so a distant one never catches up. kgs fills appends up to 2
+// MiB.
+//
 // n3 is as far from the others as the manual allows.
 func TestADistantMemberCatchesUpUnderLoad(t *testing.T) {
 	const far = 150 * time.Millisecond

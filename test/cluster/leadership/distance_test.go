@@ -129,6 +129,8 @@ func TestP9_ADeadLeaderCostsEightRoundTrips(t *testing.T) {
 	}
 }
 
+// Raft takes up to three heartbeat timeouts to notice that the leader is gone. kgs's followers ask each other after
+// one timeout.
 func TestP9_ASilentLeaderCostsOneTimeout(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, _ := startApart(t, 0, 0)

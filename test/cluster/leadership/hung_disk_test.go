@@ -13,6 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// A leader with a hung disk stays leader (raft#503). Log writes have a deadline.
+//
 // The leader's disk hangs, but its process and its network work. Another node accepts writes within 15
 // seconds. The old leader reports the problem, follows again when the disk recovers, and ends if it does not.
 func TestP9_WritesGoOnWhenTheLeadersDiskHangs(t *testing.T) {

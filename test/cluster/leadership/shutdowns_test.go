@@ -13,6 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// A snapshot can block a shutdown. Every step of a shutdown has a deadline.
+//
 // A shutdown must end in time no matter what is in progress. Here these are requests, frequent snapshots, and
 // streams to followers that have fallen behind.
 func TestShutdownsUnderLoad(t *testing.T) {
@@ -51,6 +53,9 @@ func TestShutdownsUnderLoad(t *testing.T) {
 	})
 }
 
+// Raft reports a leadership transfer as done before the successor has won. A stopping leader waits until the
+// successor leads, so that the followers start no second election.
+//
 // The successor's requests for votes are slower than the news that the leader has exited.
 func TestAStoppingLeaderCausesOneElection(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {

@@ -197,6 +197,8 @@ func TestP9_FollowersHoldRequestsUntilAnUncallableLeaderHandsOver(t *testing.T) 
 	})
 }
 
+// Followers with slow disks answer heartbeats late, so their leader steps down. kgs's transport answers heartbeats
+// while raft waits for the disk.
 func TestLeadershipStaysIfAMajorityIsSlow(t *testing.T) {
 	for _, slow := range [][]int{{0, 1, 2}, {0, 1}, {1, 2}} { // 0 is the leader
 		check.Bubble(t, func(t *testing.T) {

@@ -66,6 +66,9 @@ func TestP9_SlowDisksElectALeader(t *testing.T) {
 	}
 }
 
+// An election needs six syncs in a row. If they take longer than the election timeout, no election ever succeeds.
+// kgs then raises the timeout.
+//
 // Nobody has written since the disks became slow, so only the elections themselves show it.
 func TestP9_AnElectionThatTimedOutGetsMoreTime(t *testing.T) {
 	forEach(t, []time.Duration{400, 1500}, func(t *testing.T, sync time.Duration) {
@@ -86,6 +89,8 @@ func TestP9_AnElectionThatTimedOutGetsMoreTime(t *testing.T) {
 	})
 }
 
+// A slow voter answers no heartbeat while it stores its vote, so the winner of the election steps down. The
+// transport answers these heartbeats too.
 func TestP7_APlannedStopWithSlowDisksCostsOneElection(t *testing.T) {
 	for name, slow := range map[string][]int{"first follower": {1}, "second follower": {2}, "all": {0, 1, 2}} {
 		t.Run(name, func(t *testing.T) {

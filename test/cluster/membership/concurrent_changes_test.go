@@ -14,6 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// Two removals can each be safe, but together cost the majority. kgs checks and performs removals one at a time.
+//
 // One of four voters is dead. After either of two removals a healthy majority remains, but not after both.
 func TestTwoRemovalsAtOnce(t *testing.T) {
 	t.Parallel()

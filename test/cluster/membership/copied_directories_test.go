@@ -129,6 +129,8 @@ func TestACopyThatLeadsAloneIsTold(t *testing.T) {
 	})
 }
 
+// A node runs on a copy of a data directory. Its peers notice that from the progress that they have recorded for
+// the node.
 func TestACloneEndsAndItsOriginalStays(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -247,6 +249,8 @@ func TestARecoveryDrillEndsNobody(t *testing.T) {
 	})
 }
 
+// Nodes that a recovery left behind start again, and cause a split brain. When the two sides meet, one side stops.
+//
 // After recoveries, the nodes of one lineage go on, and all others end.
 func TestOneLineageSurvives(t *testing.T) {
 	t.Parallel()

@@ -11,6 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// If nodes move, only a leader can record their new addresses, but an election needs those addresses. So each
+// handshake carries the node's address.
+//
 // Nodes stop, and return at other addresses. Without a leader they find each other, and then the cluster records
 // where they are.
 func TestMembersFindEachOtherAfterAMove(t *testing.T) {
@@ -116,6 +119,9 @@ func TestAJoinerMustAnswerAtItsAddress(t *testing.T) {
 	})
 }
 
+// A node that founded the cluster alone loses its data, and would form a second cluster. Before it forms one, it
+// waits to see whether members of an existing cluster connect to it.
+//
 // The first node of a cluster that has grown loses its disk. Its settings still describe a cluster of one.
 func TestAnEmptiedFounderWaitsForItsRemoval(t *testing.T) {
 	t.Parallel()

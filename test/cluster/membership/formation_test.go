@@ -88,6 +88,9 @@ func TestBootstrapNeedsTheSameListEverywhere(t *testing.T) {
 	})
 }
 
+// Wiped nodes form a second cluster (raft#122). Each data directory has an identity, and a cluster forms only if
+// all its founding nodes take part.
+//
 // Two of three nodes have lost their data and could outvote the third one. They must not form a second
 // cluster, and must report what to do.
 func TestAWipedMajorityFormsNoSecondCluster(t *testing.T) {

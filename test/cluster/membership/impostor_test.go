@@ -9,6 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// Another node could answer at a member's address, and vote in its place. The handshake checks which node answers.
+//
 // Two of three voters are down, and the name of one of them leads to another node. Whichever node that is, the
 // remaining voter has no majority.
 func TestOnlyAMemberAnswersForItself(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// VerifyLeader waits forever for a voter that is removed meanwhile. kgs asks again after each membership change.
+//
 // Raft waits for the removed voter until the term ends, and all later reads would queue behind the first.
 func TestAReadDoesNotWaitForARemovedVoter(t *testing.T) {
 	for _, voters := range []int{2, 4} {

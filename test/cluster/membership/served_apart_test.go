@@ -65,6 +65,8 @@ func serveFromAnOldCopy(t *testing.T, c *harness.Cluster, serve func(apart *clus
 	return old
 }
 
+// A stale copy of a data directory serves requests, and then rejoins. The node reports its keys and redemptions to
+// the cluster.
 func TestP1_AnOldCopyReportsItsKeys(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {

@@ -16,6 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// After a recovery, the survivor could reuse keys or terms of the lost majority. A recovery burns keys and skips
+// terms.
+//
 // A majority is lost for good. The survivor continues alone with its state. No key is issued twice, although
 // the survivor does not know which keys were issued last. If the lost nodes return, they are refused; with
 // empty data directories they can join again.

@@ -147,6 +147,10 @@ func TestP1_TheShapeOfAKeySpaceSurvivesTheLossOfTheLog(t *testing.T) {
 	}
 }
 
+// A lost identity file can be the only sign that keys must be burned, and a repair could be interrupted just after
+// it has rewritten that file. So the repair also fences the node, which then cannot start until the repair is
+// complete.
+//
 // A directory without a name may be that of a former member. Each obstacle fails one write of the repair.
 func TestP1_AnInterruptedRepairStillBurns(t *testing.T) {
 	t.Parallel()

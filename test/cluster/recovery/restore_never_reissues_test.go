@@ -91,6 +91,9 @@ func allWays(t *testing.T, n *cluster.Node, mark uint64, once string) (keys []st
 	return keys
 }
 
+// After a restore, keys that were issued since the backup could be issued again (tikv/pd#3322). kgs burns every
+// position below the high-water mark.
+//
 // No matter which node leads and which one gets the request: after a restore the links are those of the
 // backup, no earlier key is issued again, and none gets a second link.
 func TestP1_RestoreNeverReissues(t *testing.T) {

@@ -65,6 +65,9 @@ func TestP10_WithoutALeaderNothingHappens(t *testing.T) {
 	})
 }
 
+// "Leadership lost" does not say whether a command was committed. kgs retries by request id, or reports an unknown
+// outcome.
+//
 // Clients with short deadlines create each alias once while faults of all kinds occur. Afterwards,
 // acknowledged links exist, failed ones do not, and those of unknown outcome may or may not.
 func TestP10_AcknowledgedIsThereAndFailedIsNot(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// Raft retries an unreadable entry forever. The node exits.
+//
 // A follower needs an entry that has rotted on the leader's disk. The leader ends, and the next one sends it.
 func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
 	t.Parallel()

@@ -102,6 +102,8 @@ func TestDiskCompletelyFullOnAFollower(t *testing.T) {
 	})
 }
 
+// On a full disk, raft crashes at the next election. Nodes keep some disk space in reserve.
+//
 // All disks fill up. Changes are refused at once with the reason and have no effect. Reads of all levels
 // work. Everything returns to normal when there is free space again.
 func TestDiskFullEverywhere(t *testing.T) {

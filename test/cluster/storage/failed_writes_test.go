@@ -16,6 +16,8 @@ import (
 // A node is unhealthy from a failed write to its log until the next one succeeds. In these tests the cluster
 // is idle, and the node lacks no entry that the leader would send again.
 
+// A follower's appends fail, and it catches up by a snapshot. In an idle cluster, no later append shows whether its
+// log works again. So the leader sends it a barrier entry.
 func TestP13_ANodeThatHasCaughtUpBySnapshotShowsWhetherItsLogWorks(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {

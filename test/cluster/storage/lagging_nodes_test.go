@@ -13,6 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
+// The leader truncates its log while a snapshot is in transit, so the receiver needs another snapshot. kgs keeps
+// the entries that follow the snapshot, from the moment it prepares the snapshot until the receiver has caught up.
+//
 // A lagging node receives a snapshot over a slow link while clients write. When it has arrived, raft has
 // taken newer snapshots and compacted its log far beyond its end.
 func TestANodeThatLagsNeedsOneSnapshot(t *testing.T) {

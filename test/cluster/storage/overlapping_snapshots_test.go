@@ -34,6 +34,9 @@ func (f slowNote) Rename(from, to string) error {
 	return f.FS.Rename(from, to)
 }
 
+// A node can receive a newer snapshot while it takes one of its own. If its own finishes last, raft forgets the
+// newer snapshot. kgs never lets the two overlap.
+//
 // A voter receives the leader's snapshot while it writes an older one of its own. The next leader's snapshot lies
 // between the two, so the voter would refuse it, and must catch up from the log.
 func TestP8_AnOwnSnapshotDoesNotUndoAReceivedOne(t *testing.T) {

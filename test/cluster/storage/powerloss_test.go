@@ -170,6 +170,9 @@ func TestAPowerLossAndAForgetfulDisk(t *testing.T) {
 	}
 }
 
+// After a crash, the state can have outdated members and tokens. A node replays its committed log entries before it
+// starts raft.
+//
 // Two of three nodes come back with all their data. One of them got its disk as a replacement after the other
 // one last flushed its state.
 func TestAPowerLossAfterADiskWasReplaced(t *testing.T) {

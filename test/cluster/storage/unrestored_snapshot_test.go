@@ -93,6 +93,8 @@ func TestP9_ARemovalDoesNotRelyOnAVoterThatNeedsASnapshot(t *testing.T) {
 	})
 }
 
+// Raft keeps a snapshot whose restore failed. kgs deletes it.
+//
 // The next leader has an older snapshot than the one that the voter could not restore.
 func TestP8_ASnapshotThatWasNotRestoredDoesNotCount(t *testing.T) {
 	for _, restarts := range []bool{false, true} {

@@ -388,7 +388,7 @@ var assorted = []bug{
 		run:     "TestP3_PowerLoss",
 		profile: "kills",
 	},
-	// These are in docs/testing/hazards.md.
+	// These are known hazards of hashicorp/raft and similar systems.
 	{
 		name:    "commit-beyond-sent",
 		words:   "a follower commits entries of its own that it has not compared",

@@ -47,6 +47,17 @@
 // no buffered key is wasted. If the node still leads afterwards, Resume continues the term. For how a leader
 // is paused, see [github.com/kgs-cluster/kgs/cluster/internal/core/leadership].
 //
+// # Keys that stay in the buffer
+//
+// A leader that shuts down, hands over leadership, or is replaced while it still runs returns its buffered
+// keys. But if a leader loses its leadership and then wins the next election itself, its buffered keys are
+// lost. The metric kgs_keys_lost_total counts the keys that were left in the buffers of former leaders. It does
+// not count a key that was wasted after it left the buffer, for example because the response never reached the
+// caller.
+//
+// If the alias of a new link happens to be in the buffer, the leader returns only that key, and the link gets
+// it.
+//
 // # Locks
 //
 // A buffer's Leasing lock is held from the proposal of a lease until its keys are in the buffer. The lock

@@ -2,7 +2,6 @@
 // hashicorp/raft, for three purposes:
 //
 //   - It works around faults in that library, such as races that could corrupt the log.
-//     docs/testing/hazards.md lists the faults.
 //   - It makes commits faster. The leader sends new log entries to the followers while it is still writing
 //     them to its own disk.
 //   - It sends snapshots without slowing down clients.

@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// A Release is a row of the table of formats in docs/reference/older-releases.md.
+// A Release is a row of the table of releases in docs/upgrading.md.
 type Release struct {
 	Name    string // such as 0.1.0
 	Number  int    // 1 for the first release
@@ -28,7 +28,7 @@ var row = regexp.MustCompile(`(?m)^\| *\[?(\d+\.\d+\.\d+)\S* *\| *([^|]*?) *\| *
 func All(tb testing.TB) []Release {
 	tb.Helper()
 	root := moduleRoot(tb)
-	page := check.Must(os.ReadFile(filepath.Join(root, "docs/reference/older-releases.md")))
+	page := check.Must(os.ReadFile(filepath.Join(root, "docs/upgrading.md")))
 	testdata := filepath.Join(root, "test/real/process/testdata")
 
 	var all []Release
