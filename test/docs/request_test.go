@@ -12,10 +12,10 @@ import (
 	"testing"
 )
 
-// docs/reading-path.md lists the functions that a request passes through. Each must be in its file, and
+// docs/CONTRIBUTING.md lists the functions that a request passes through. Each must be in its file, and
 // the file of the one above it must call it.
 func TestManualShowsThePathOfARequest(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reading-path.md")
+	page, err := os.ReadFile("../../docs/CONTRIBUTING.md")
 	if err != nil {
 		t.Fatal(err)
 	}

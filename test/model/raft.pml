@@ -1,6 +1,51 @@
 /*
- * A model of raft as kgs runs it, for the model checker Spin. check.sh runs the searches, and
- * docs/testing/model.md says what they show and what the model leaves out.
+ * A model of raft as kgs runs it, for the model checker Spin, which tries every history of a small
+ * cluster. It checks the rules of docs/raft.md, not the Go code, and only within small bounds.
+ *
+ * make model runs the searches of check.sh, which need Spin and gcc, and take 45 CPU seconds on a 2
+ * GHz Xeon. With all rules, a complete search must find nothing. If any single rule is left out, a
+ * search within the same bounds must find a violation. make model ARGS=vote_names_id prints the
+ * history that goes wrong without that rule. The searches also cover a fourth node, a node that is
+ * replaced by an empty one with the same id, and an upgrade from 0.11.0 or older.
+ *
+ * The model checks these properties:
+ *
+ *   - A term has at most one leader. The leader has all committed entries, and its log is the log
+ *     that it reported when it asked for votes.
+ *   - A node applies only committed entries.
+ *   - After a snapshot, two logs with the same entry still agree up to that entry.
+ *   - If one node is down, a majority can elect a leader. The searches that replace a node do not
+ *     check this.
+ *
+ * It assumes:
+ *
+ *   - The first log entry names the disk ids of the first nodes, the *founders*. A disk id is the
+ *     random id of a data directory.
+ *   - A leader counts a node's copy of an entry only if the leader's log lists that node's disk id.
+ *   - A node that has stored its own uncommitted removal counts as down, because raft lets that
+ *     node neither campaign nor vote for a candidate with a shorter log. For example, the leader n1
+ *     of four voters removes n4, and dies when only n4 has that entry. n2 and n3 need three votes,
+ *     so they must wait until n1 returns.
+ *   - While a node of 0.11.0 or older could campaign, every replacement node was started with
+ *     --join. If such a release formed the cluster, only entries after the first name disk ids. The
+ *     nodes that vote or install a snapshot are upgraded.
+ *
+ * It leaves out:
+ *
+ *   - Pre-votes and reads. An election is one step, so the model cannot find a fault that needs
+ *     something to happen during an election, such as a member list that reaches a candidate.
+ *   - Larger histories. A search has at most four data directories, one reused node id, three
+ *     terms, seven entries and three changes of voters, and no search reaches all of these bounds
+ *     at once. check.sh has the bounds of each.
+ *   - Time and heartbeats. A transfer of leadership is an ordinary election.
+ *   - Failed or torn writes, and compaction. A crash loses only what the leader has not synced, and
+ *     installing a snapshot is one step.
+ *   - Entries that a snapshot has replaced, but that reappear after a restart. The real log deletes
+ *     them from the disk only with the next append.
+ *   - Connections and the handshake. The model only has conditions that say which node may receive
+ *     messages from which, by their disk ids.
+ *   - The formation of a cluster, forced recovery, restore, and the repair of a member list.
+ *   - Keys and links. The simulation checks those, on the real code.
  *
  * Terms run one after the other. That loses no history: a node ignores messages of earlier terms,
  * so any history can be sorted by term without changing what a node sees. What a deposed leader

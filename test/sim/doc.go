@@ -28,6 +28,23 @@
 // (all goroutines of a bubble share one), the bbolt log of older versions, real sockets. Package
 // chaos has those.
 //
+// # Running it
+//
+//	make sim SEEDS=250
+//	KGS_SIM_SEED=17 go test ./test/sim -v
+//	KGS_SIM_PROFILE=disks KGS_SIM_SEEDS=20 KGS_SIM_FROM=1000 go test ./test/sim -v
+//
+// The default is 18 seeds, of which make test runs two. A single seed also prints its schedule. Ninety seconds with
+// about sixty faults take about ten seconds of CPU time. Each seed has a profile, which chooses its faults
+// (profiles.go).
+//
+// # Limits
+//
+//   - Leaders do not jump, because that would hide repeated keys. Package rollbacks tests jumps.
+//   - Reads from disks never fail, and there is no TLS and no older release.
+//   - No client excludes keys that are longer than the key space's current keys. Only the tests of fsm do that.
+//   - Nobody enters a link's password. Webhooks are not tested together with restores or recoveries.
+//
 // # Oracles
 //
 //   - Keys. All are distinct, and each leased key is held, buffered, returned or counted as lost. A retry is

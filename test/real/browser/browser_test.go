@@ -1,5 +1,7 @@
 // Package browser tests the page at /ui/ in a real browser with real processes, at the widths of
 // a phone and of a desktop.
+//
+// Each view must fit 360 and 1,280 pixels, work with the keyboard, and pass axe. KGS_REPORT_DIR saves screenshots.
 package browser
 
 import (

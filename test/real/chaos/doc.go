@@ -12,4 +12,22 @@
 // not. During maintenance, clients must see no error. Requests without retries have two exceptions, both at a
 // node that stops: a new connection that is reset once the node has stopped listening, and a write on an idle
 // connection that the node closes.
+//
+// # Running it
+//
+//	make chaos DURATION=60s
+//	KGS_CHAOS_SEED=7 KGS_CHAOS_CLASS=disk KGS_CHAOS_DURATION=60s go test ./test/real/chaos -run TestChaos -count=1 -v
+//	KGS_CHAOS_KILLS=500 go test ./test/real/chaos -run LeaderKills -count=1 -v -timeout 0
+//
+// The last command measures failover. fault.go lists the faults, and is the place to add one. Network faults need
+// root and ip, and slow or failing syncs need strace. The result lists the faults that were skipped.
+//
+// Other tests restart, replace, add and remove nodes under 32 clients, and upgrade a cluster from the newest
+// release under the same load.
+//
+// # Writing your own
+//
+// Copy example_test.go, which runs with go test ./test/real/chaos -run NoKeyComesTwice. For another fault, replace
+// Kill() with Stop(), which shuts the node down gracefully, or freeze the node with Signal(syscall.SIGSTOP). The
+// packages in test/ may change between releases.
 package chaos

@@ -1,4 +1,6 @@
 // Package install tests the ways to install kgs: the files of make release, the Helm chart, and go install.
+//
+// It builds a release. With KGS_REPRODUCE=1, it compares a second build.
 package install
 
 import (

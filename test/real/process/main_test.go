@@ -1,6 +1,9 @@
 // Package process tests kgs with real processes: kill -9, restarts and real files.
 //
 // The tests mostly wait, so they run in parallel, except for those that load the machine or need a calm one.
+//
+// They also run the manual's guides as printed. The guides' TypeScript programs need make
+// httpapi/typescript/node_modules first.
 package process
 
 import (

@@ -20,7 +20,7 @@ func isolateKube(t *testing.T) {
 	checkTools(t)
 	for _, program := range kubePrograms {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("cannot find %s: docs/testing/what-has-run.md says how to install it", program)
+			t.Fatalf("cannot find %s: test/real/vm/doc.go says how to install it", program)
 		}
 	}
 

@@ -1,8 +1,3 @@
-//go:build linux
-
-// Package vm runs what a release ships in a virtual machine: the package under systemd, the image under Docker, and
-// Compose. It also cuts the machine's power, and runs a cluster on three machines. Only make test-vm runs that, and only
-// make test-kube runs the chart under a kubelet.
 package vm
 
 import (

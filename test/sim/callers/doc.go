@@ -17,4 +17,11 @@
 //
 // Requests for keys have the form and the judges that they have in package sim: see packages wire and
 // oracle. Because no outcome is unknown here, links and codes can be checked at once against exact books.
+//
+// A seed sends 250 requests, and takes about 0.6 s of CPU time. make test runs 6 seeds, and .ci/run runs 100. A
+// failure prints the requests that name the key, and a command that repeats the seed. The suite has no concurrent
+// requests, recoveries or failing nodes; package sim has those.
+//
+//	make callers SEEDS=2000 FROM=100000
+//	make mutants-callers
 package callers

@@ -31,4 +31,10 @@
 // No raft system can detect a rollback while every node that knew better is down or was set back
 // too. The judge tracks who knows what (witness.go). If no witness runs, the nodes go on for a
 // while, it demands nothing more of them, and the run ends.
+//
+// After the loss of all disks, the set-up may run again before the restore, and no client may get a key meanwhile.
+// kgs repairs damaged files only on a real file system, so those nodes use a temporary directory. There, a repair
+// is interrupted only at a few fixed points. To run 100 new seeds:
+//
+//	KGS_SIM_PROFILE=mistakes KGS_SIM_SEEDS=100 KGS_SIM_FROM=5000 go test ./test/sim -run TestSim -v
 package mistakes

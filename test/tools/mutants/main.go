@@ -9,6 +9,15 @@
 // A bug counts as caught only if the same run passes without it. The working tree is not
 // changed: the go command gets the changed files as an overlay.
 //
+// The make targets mutants, mutants-sim, mutants-swarm and mutants-callers pass ARGS on, and make report shows each
+// bug's seed and violation.
+//
+// A test that was written for a bug says little about other bugs. So -sim tries each bug with the simulation alone,
+// for up to 250 seeds (-tries) or 10 minutes, and fails if the simulation detects fewer than nine in ten. The list
+// includes bugs that the product once had. Many of the simulation's checks were written with these bugs in view, so
+// expect it to detect a smaller share of unknown bugs. It also misses the removal of some guards against admins'
+// mistakes.
+//
 // The simulation misses these bugs. To detect them, it probably needs:
 //   - heartbeat-fast-path: a pause inside raft's main loop
 //   - failed-write-stays: a crash before the next write, and an oracle for failed entries

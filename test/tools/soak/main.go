@@ -3,6 +3,24 @@
 //
 // Each run is a process of its own, with the nodes' logs turned on. Its output is kept if it fails, because the same
 // seed may pass the next time.
+//
+//	make soak DURATION=2h
+//	make soak DURATION=10m ARGS="sim mistakes"
+//
+// parts.go lists the parts, and their shares of the time. The soak runs at low priority, needs only Go, and exits
+// with an error if any run failed. The workflow soak.yml runs it every night, and uploads the failures. After
+// DURATION, the runs in progress finish; Ctrl-C stops them at once. A package is built at its first run, so use a
+// second clone if you edit meanwhile.
+//
+// # When a run fails
+//
+// The soak prints the name of a file in bin/soak, and continues. That file has the commit, the command with the
+// seed, and the nodes' logs. For the simulation, the logs also show each fault, in a line of the logger "schedule".
+//
+//  1. Assume that kgs is wrong until you have shown that the test is.
+//  2. Write a short test that always fails, in the package that has the fault. A seed cannot serve as that test:
+//     any change to the simulation gives it another schedule.
+//  3. Fix the cause, and look for the same mistake elsewhere.
 package main
 
 import (
