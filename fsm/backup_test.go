@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -68,6 +69,8 @@ func TestBackup(t *testing.T) {
 		NextKeyspace: state.NextKeyspace,
 		Links:        5,
 		Version:      Version,
+
+		ReceiptSecrets: receipts.ForBackup(state),
 	}
 	for _, row := range check.Must(d.m.Keyspaces()) {
 		row.PermutationKey = nil

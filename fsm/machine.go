@@ -72,7 +72,7 @@ type Machine struct {
 type published struct {
 	clusterID      string
 	secret         []byte
-	earlierSecrets [][]byte
+	earlierSecrets []*pb.EarlierSecret
 	version        uint32
 	urlsIndexed    bool // the index covers all links
 	retention      retention.Period

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
-	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/members"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -46,15 +46,11 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op), Disaster: op.Disaster}}
 }
 
-// maxEarlierSecrets is the number of recoveries for which a receipt still permits links.
-const maxEarlierSecrets = 32
-
 // replaceReceiptSecret switches to a new secret, and keeps the old one for links under keys that were taken.
 func (m *Machine) replaceReceiptSecret() {
 	state := m.tx.State
 	if m.tx.Uses(cmdset.EarlierReceipts) {
-		all := slices.Concat(state.EarlierReceiptSecrets, [][]byte{state.ReceiptSecret}) // readers share the old slice
-		state.EarlierReceiptSecrets = all[max(0, len(all)-maxEarlierSecrets):]
+		state.EarlierReceiptSecrets = receipts.Keep(state.EarlierReceiptSecrets, receipts.Current(state))
 	}
 	state.ReceiptSecret = nextSecret(state.ReceiptSecret)
 }

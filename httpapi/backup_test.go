@@ -192,6 +192,7 @@ func TestOnlyTheHeaderOfABackup(t *testing.T) {
 		if err != nil || header.ClusterId != node.ClusterID() || got.Len() != 0 {
 			t.Errorf("got %v, %v and %d more bytes, want only the header of this cluster's backup", header, err, got.Len())
 		}
+		check.Equal(t, len(header.GetReceiptSecrets()), 0)
 	})
 }
 

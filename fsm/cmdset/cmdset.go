@@ -261,7 +261,7 @@ const (
 // The changes of command set 20 to receipts.
 const (
 	WritersReceipts = 20 // Keyspace.writers_need_receipt and CreateLink.by_writer
-	EarlierReceipts = 20 // a receipt from before a recovery permits a link
+	EarlierReceipts = 20 // a receipt from before a disaster permits a link; BackupHeader.receipt_secrets
 )
 
 // The changes of command set 20 to expired links.

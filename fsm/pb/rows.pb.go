@@ -1958,9 +1958,9 @@ type ClusterState struct {
 	// first such change, it is the entry before the switch to that command set.
 	ChangeIndex uint64 `protobuf:"varint,21,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
 	ChangeTerm  uint64 `protobuf:"varint,22,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
-	// The values of receipt_secret that the latest recoveries have replaced, oldest first, from command set 20 on.
-	// Their receipts permit links, but no returns.
-	EarlierReceiptSecrets [][]byte `protobuf:"bytes,23,rep,name=earlier_receipt_secrets,json=earlierReceiptSecrets,proto3" json:"earlier_receipt_secrets,omitempty"`
+	// The secrets from before the latest recoveries, and from backups of lost logs, oldest first. Their receipts
+	// permit links, but no returns. From command set 20 on.
+	EarlierReceiptSecrets []*EarlierSecret `protobuf:"bytes,23,rep,name=earlier_receipt_secrets,json=earlierReceiptSecrets,proto3" json:"earlier_receipt_secrets,omitempty"`
 	// A disaster may have lost a whole key space, so new small ones start suspended. See ConfirmKeyspaces.
 	KeyspacesInDoubt bool `protobuf:"varint,157,opt,name=keyspaces_in_doubt,json=keyspacesInDoubt,proto3" json:"keyspaces_in_doubt,omitempty"`
 	unknownFields    protoimpl.UnknownFields
@@ -2144,7 +2144,7 @@ func (x *ClusterState) GetChangeTerm() uint64 {
 	return 0
 }
 
-func (x *ClusterState) GetEarlierReceiptSecrets() [][]byte {
+func (x *ClusterState) GetEarlierReceiptSecrets() []*EarlierSecret {
 	if x != nil {
 		return x.EarlierReceiptSecrets
 	}
@@ -2697,6 +2697,79 @@ func (x *RevokedToken) GetSupplied() bool {
 	return false
 }
 
+// EarlierSecret is the secret with which a log signed receipts until that log was lost.
+type EarlierSecret struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The whole secret, for receipts from before command set 20. A backup never has it, because it signs returns.
+	Secret []byte `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	// Derived from the secret. It checks the half of a signature that permits links.
+	LinkSecret []byte `protobuf:"bytes,4,opt,name=link_secret,json=linkSecret,proto3" json:"link_secret,omitempty"`
+	// As in ClusterState, at the last entry that is known of that log. The lost entries have used the ids from
+	// these on, and later entries use them again.
+	NextLease     uint64 `protobuf:"varint,2,opt,name=next_lease,json=nextLease,proto3" json:"next_lease,omitempty"`
+	NextKeyspace  uint32 `protobuf:"varint,3,opt,name=next_keyspace,json=nextKeyspace,proto3" json:"next_keyspace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EarlierSecret) Reset() {
+	*x = EarlierSecret{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EarlierSecret) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EarlierSecret) ProtoMessage() {}
+
+func (x *EarlierSecret) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EarlierSecret.ProtoReflect.Descriptor instead.
+func (*EarlierSecret) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *EarlierSecret) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+func (x *EarlierSecret) GetLinkSecret() []byte {
+	if x != nil {
+		return x.LinkSecret
+	}
+	return nil
+}
+
+func (x *EarlierSecret) GetNextLease() uint64 {
+	if x != nil {
+		return x.NextLease
+	}
+	return 0
+}
+
+func (x *EarlierSecret) GetNextKeyspace() uint32 {
+	if x != nil {
+		return x.NextKeyspace
+	}
+	return 0
+}
+
 // BackupHeader is the start of a backup file. It can be read without reading the rows.
 type BackupHeader struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -2724,13 +2797,16 @@ type BackupHeader struct {
 	Barred []string `protobuf:"bytes,14,rep,name=barred,proto3" json:"barred,omitempty"`
 	// Those that the cluster remembers, the oldest of each kind first. A restore revokes them too.
 	RevokedTokens []*RevokedToken `protobuf:"bytes,156,rep,name=revoked_tokens,json=revokedTokens,proto3" json:"revoked_tokens,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// ClusterState.earlier_receipt_secrets, and then the current secret, with only their link secrets.
+	// From command set 20 on.
+	ReceiptSecrets []*EarlierSecret `protobuf:"bytes,23,rep,name=receipt_secrets,json=receiptSecrets,proto3" json:"receipt_secrets,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[23]
+	mi := &file_fsm_pb_rows_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2742,7 +2818,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[23]
+	mi := &file_fsm_pb_rows_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2755,7 +2831,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -2873,6 +2949,13 @@ func (x *BackupHeader) GetBarred() []string {
 func (x *BackupHeader) GetRevokedTokens() []*RevokedToken {
 	if x != nil {
 		return x.RevokedTokens
+	}
+	return nil
+}
+
+func (x *BackupHeader) GetReceiptSecrets() []*EarlierSecret {
+	if x != nil {
+		return x.ReceiptSecrets
 	}
 	return nil
 }
@@ -3082,7 +3165,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xbd\x06\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xd8\x06\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -3111,8 +3194,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"reissuedTo\x12!\n" +
 	"\fchange_index\x18\x15 \x01(\x04R\vchangeIndex\x12\x1f\n" +
 	"\vchange_term\x18\x16 \x01(\x04R\n" +
-	"changeTerm\x126\n" +
-	"\x17earlier_receipt_secrets\x18\x17 \x03(\fR\x15earlierReceiptSecrets\x12-\n" +
+	"changeTerm\x12Q\n" +
+	"\x17earlier_receipt_secrets\x18\x17 \x03(\v2\x19.kgs.fsm.v1.EarlierSecretR\x15earlierReceiptSecrets\x12-\n" +
 	"\x12keyspaces_in_doubt\x18\x9d\x01 \x01(\bR\x10keyspacesInDoubt\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
@@ -3153,7 +3236,14 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\fRevokedToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1a\n" +
-	"\bsupplied\x18\x03 \x01(\bR\bsupplied\"\xcb\x04\n" +
+	"\bsupplied\x18\x03 \x01(\bR\bsupplied\"\x8c\x01\n" +
+	"\rEarlierSecret\x12\x16\n" +
+	"\x06secret\x18\x01 \x01(\fR\x06secret\x12\x1f\n" +
+	"\vlink_secret\x18\x04 \x01(\fR\n" +
+	"linkSecret\x12\x1d\n" +
+	"\n" +
+	"next_lease\x18\x02 \x01(\x04R\tnextLease\x12#\n" +
+	"\rnext_keyspace\x18\x03 \x01(\rR\fnextKeyspace\"\x8f\x05\n" +
 	"\fBackupHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
@@ -3176,7 +3266,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"recoveries\x18\r \x03(\v2\x14.kgs.fsm.v1.RecoveryR\n" +
 	"recoveries\x12\x16\n" +
 	"\x06barred\x18\x0e \x03(\tR\x06barred\x12@\n" +
-	"\x0erevoked_tokens\x18\x9c\x01 \x03(\v2\x18.kgs.fsm.v1.RevokedTokenR\rrevokedTokens*:\n" +
+	"\x0erevoked_tokens\x18\x9c\x01 \x03(\v2\x18.kgs.fsm.v1.RevokedTokenR\rrevokedTokens\x12B\n" +
+	"\x0freceipt_secrets\x18\x17 \x03(\v2\x19.kgs.fsm.v1.EarlierSecretR\x0ereceiptSecrets*:\n" +
 	"\aPurpose\x12\t\n" +
 	"\x05LEASE\x10\x00\x12\t\n" +
 	"\x05ALIAS\x10\x01\x12\v\n" +
@@ -3204,7 +3295,7 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
@@ -3232,10 +3323,11 @@ var file_fsm_pb_rows_proto_goTypes = []any{
 	(*IdempotencyRecord)(nil), // 23: kgs.fsm.v1.IdempotencyRecord
 	(*Staged)(nil),            // 24: kgs.fsm.v1.Staged
 	(*RevokedToken)(nil),      // 25: kgs.fsm.v1.RevokedToken
-	(*BackupHeader)(nil),      // 26: kgs.fsm.v1.BackupHeader
-	nil,                       // 27: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 28: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 29: kgs.fsm.v1.Visits.SystemsEntry
+	(*EarlierSecret)(nil),     // 26: kgs.fsm.v1.EarlierSecret
+	(*BackupHeader)(nil),      // 27: kgs.fsm.v1.BackupHeader
+	nil,                       // 28: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 29: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 30: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	2,  // 0: kgs.fsm.v1.Keyspace.seal:type_name -> kgs.fsm.v1.Keyspace.Seal
@@ -3244,21 +3336,23 @@ var file_fsm_pb_rows_proto_depIdxs = []int32{
 	6,  // 3: kgs.fsm.v1.Tally.samples:type_name -> kgs.fsm.v1.Sample
 	0,  // 4: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
 	10, // 5: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
-	27, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	28, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	29, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	28, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	29, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	30, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
 	1,  // 9: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
 	18, // 10: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	19, // 11: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
-	22, // 12: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
-	3,  // 13: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	18, // 14: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
-	25, // 15: kgs.fsm.v1.BackupHeader.revoked_tokens:type_name -> kgs.fsm.v1.RevokedToken
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	26, // 11: kgs.fsm.v1.ClusterState.earlier_receipt_secrets:type_name -> kgs.fsm.v1.EarlierSecret
+	19, // 12: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
+	22, // 13: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	3,  // 14: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	18, // 15: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	25, // 16: kgs.fsm.v1.BackupHeader.revoked_tokens:type_name -> kgs.fsm.v1.RevokedToken
+	26, // 17: kgs.fsm.v1.BackupHeader.receipt_secrets:type_name -> kgs.fsm.v1.EarlierSecret
+	18, // [18:18] is the sub-list for method output_type
+	18, // [18:18] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_rows_proto_init() }
@@ -3274,7 +3368,7 @@ func file_fsm_pb_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -501,20 +501,36 @@ func (m *Model) openReceiptOf(owner string, signed, secret []byte) (space uint64
 //   - sixteen bytes of an HMAC-SHA-256 over the version and all following parts;
 //   - in version 2 only, eight bytes of the SHA-256 of the owner;
 //   - the id of the key space, and then lease, from and count of each grant.
+//
+// Versions 5 and 6 are 1 and 2 with eight bytes of an HMAC under the link secret, and eight of an HMAC of that HMAC.
 func (m *Model) openReceipt(version byte, signed, secret []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
-	if len(signed) < 18 || signed[0] != version || m.State.ClusterId == "" {
+	if len(signed) < 18 || signed[0] != version && signed[0] != version+4 || len(secret) == 0 {
 		return 0, nil, "", false
 	}
 
+	want := hmacOf(secret, signed[:1], signed[17:])[:16]
+	if signed[0] != version {
+		first := hmacOf(linkSecret(secret), signed[:1], signed[17:])
+		want = slices.Concat(first[:8], hmacOf(secret, first)[:8])
+	}
+	if !hmac.Equal(want, signed[1:17]) {
+		return 0, nil, "", false
+	}
+	return decodeReceipt(signed)
+}
+
+func hmacOf(secret []byte, parts ...[]byte) []byte {
 	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte{version})
-	mac.Write(signed[17:])
-	if !hmac.Equal(mac.Sum(nil)[:16], signed[1:17]) {
-		return 0, nil, "", false
-	}
+	mac.Write(slices.Concat(parts...))
+	return mac.Sum(nil)
+}
 
+func linkSecret(secret []byte) []byte { return hmacOf(secret, []byte("for links")) }
+
+// decodeReceipt decodes a receipt whose signature is valid.
+func decodeReceipt(signed []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
 	rest := signed[17:]
-	if version == 2 {
+	if signed[0] == 2 || signed[0] == 6 {
 		tag, rest = string(rest[:8]), rest[8:]
 	}
 

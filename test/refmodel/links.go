@@ -368,18 +368,20 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	switch {
 	case !s.isWellFormed(key):
 		return pb.Code_NOT_IN_KEYSPACE
-	case !ok || s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE || m.isWithheld(s, pos):
+	case !ok || s.taken(pos) == nil || m.isWithheld(s, pos):
 		return pb.Code_KEY_NOT_TAKEN
 	}
 
 	switch u := s.taken(pos); {
-	case u.Term == m.term && u.Index > op.BufferedTo && !u.Direct:
+	case u.Purpose != pb.Purpose_LEASE && (u.Purpose != pb.Purpose_BLOCKED || !m.provesEarlier(op, s, pos)):
+		return pb.Code_KEY_NOT_TAKEN
+	case u.Purpose == pb.Purpose_LEASE && u.Term == m.term && u.Index > op.BufferedTo && !u.Direct:
 		return pb.Code_KEY_NOT_TAKEN
 	case len(op.Receipt) == 0 && m.Space(s.Row.Name).Row.RequireReceipt:
 		return pb.Code_RECEIPT_REQUIRED
 	case len(op.Receipt) == 0 && op.ByWriter && m.Space(s.Row.Name).Row.WritersNeedReceipt:
 		return pb.Code_RECEIPT_REQUIRED
-	case len(op.Receipt) > 0 && !m.proves(op, s, pos):
+	case len(op.Receipt) > 0 && u.Purpose == pb.Purpose_LEASE && !m.proves(op, s, pos):
 		return pb.Code_INVALID_RECEIPT
 	case m.hadLink(key):
 		return pb.Code_KEY_BOUND
@@ -388,28 +390,50 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	return pb.Code_OK
 }
 
-// proves reports whether the receipt came with the key at a position.
+// proves reports whether the receipt came with the leased key at a position.
 func (m *Model) proves(op *pb.CreateLink, s *Space, pos uint64) bool {
-	grantsUnder := func(secret []byte) []*pb.Grant {
-		id, grants, _, ok := m.openReceipt(2, op.Receipt, secret)
-		if !ok {
-			id, grants, ok = m.openReceiptOf(op.Link.Owner, op.Receipt, secret)
+	if grants := m.grantsUnder(m.State.ReceiptSecret, op, s); grants != nil {
+		return grantedTo(grants, pos, s.taken(pos))
+	}
+	return m.provesEarlier(op, s, pos)
+}
+
+// provesEarlier reports whether the receipt is from a lost log, and no later holder of the key is known.
+func (m *Model) provesEarlier(op *pb.CreateLink, s *Space, pos uint64) bool {
+	known := s.taken(pos).Lease
+	for _, e := range m.State.EarlierReceiptSecrets {
+		grants := slices.Concat(m.grantsUnder(e.Secret, op, s), m.grantsUnder(e.LinkSecret, op, s), splitGrants(e, op.Receipt, s))
+		for _, g := range grants {
+			isLast := g.Lease >= e.NextLease || known != 0 && g.Lease >= known
+			if g.From <= pos && pos < g.From+g.Count && isLast && known < e.NextLease && s.Row.Id < e.NextKeyspace {
+				return true
+			}
 		}
-		if !ok || id != uint64(s.Row.Id) {
-			return nil
-		}
+	}
+	return false
+}
+
+// splitGrants returns the grants of a receipt for the tier, if the link secret has signed its first half.
+func splitGrants(e *pb.EarlierSecret, signed []byte, s *Space) []*pb.Grant {
+	if len(signed) < 18 || signed[0] < 5 || !slices.Equal(hmacOf(e.LinkSecret, signed[:1], signed[17:])[:8], signed[1:9]) {
+		return nil
+	}
+	if id, grants, _, ok := decodeReceipt(signed); ok && id == uint64(s.Row.Id) {
 		return grants
 	}
+	return nil
+}
 
-	// A receipt from before a recovery proves a key that was leased by then, also under a lease that was lost.
-	row := s.taken(pos)
-	covers := func(g *pb.Grant) bool { return g.Lease >= row.Lease && g.From <= pos && pos < g.From+g.Count }
-	for _, secret := range m.State.EarlierReceiptSecrets {
-		if m.staysUsed(row) && slices.ContainsFunc(grantsUnder(secret), covers) {
-			return true
-		}
+// grantsUnder returns the grants of the receipt, if this secret has signed it for the tier.
+func (m *Model) grantsUnder(secret []byte, op *pb.CreateLink, s *Space) []*pb.Grant {
+	id, grants, _, ok := m.openReceipt(2, op.Receipt, secret)
+	if !ok {
+		id, grants, ok = m.openReceiptOf(op.Link.Owner, op.Receipt, secret)
 	}
-	return grantedTo(grantsUnder(m.State.ReceiptSecret), pos, row)
+	if !ok || id != uint64(s.Row.Id) {
+		return nil
+	}
+	return grants
 }
 
 func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {

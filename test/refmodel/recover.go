@@ -24,8 +24,12 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 
 	m.Nodes[op.Node.Id] = op.Node
 	if m.since(20) || op.Version >= 20 {
-		kept := append(slices.Clone(m.State.EarlierReceiptSecrets), m.State.ReceiptSecret)
-		m.State.EarlierReceiptSecrets = kept[max(0, len(kept)-32):]
+		m.keepSecret(&pb.EarlierSecret{
+			Secret:       m.State.ReceiptSecret,
+			LinkSecret:   linkSecret(m.State.ReceiptSecret),
+			NextLease:    m.State.NextLease,
+			NextKeyspace: m.State.NextKeyspace,
+		})
 	}
 	mac := hmac.New(sha256.New, m.State.ReceiptSecret)
 	mac.Write([]byte("after a recovery"))
@@ -156,4 +160,16 @@ func lengthTold(s *Space, grow bool) uint32 {
 		return s.Row.Length
 	}
 	return 0
+}
+
+// keepSecret remembers the secret of a lost log as the newest one.
+func (m *Model) keepSecret(newest *pb.EarlierSecret) {
+	isSame := func(e *pb.EarlierSecret) bool { return slices.Equal(e.LinkSecret, newest.LinkSecret) }
+	if i := slices.IndexFunc(m.State.EarlierReceiptSecrets, isSame); i >= 0 && newest.Secret == nil {
+		newest = proto.CloneOf(newest)
+		newest.Secret = m.State.EarlierReceiptSecrets[i].Secret
+	}
+
+	kept := append(slices.DeleteFunc(slices.Clone(m.State.EarlierReceiptSecrets), isSame), newest)
+	m.State.EarlierReceiptSecrets = kept[max(0, len(kept)-32):]
 }

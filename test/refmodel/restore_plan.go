@@ -363,6 +363,11 @@ func (p *restorePlan) noteLosses() {
 	if p.lostLog() || p.disaster {
 		m.noteRecovery(theirs, p.op.Jumps, p.op.AutoFloor)
 	}
+	if p.lostLog() && m.since(20) {
+		for _, secret := range p.b.header.ReceiptSecrets {
+			m.keepSecret(secret)
+		}
+	}
 	if p.merges {
 		losses(m.State.Recoveries).Count = max(before, losses(theirs).Count+1)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -90,6 +91,35 @@ func TestTheRefusalOfAnotherOwnersReceiptSaysSo(t *testing.T) {
 		want := `other than "bob"`
 		if err := n.ReturnKeys(harness.Patient(t), "bob", keys.Receipt, harness.List(keys), nil).Err; !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	})
+}
+
+// Keys are printed before and after the last backup, and get their links after all nodes were lost.
+func TestAReceiptOfALostClusterGivesALinkButNoReturn(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		lost := harness.Start(t, 1, nil).Node("n1")
+		take := func() cluster.Keys {
+			return check.Must(lost.TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 2}))
+		}
+		before := take()
+		file := harness.MustBackup(t, lost)
+		after := take()
+
+		c := harness.Start(t, 3, nil)
+		n := c.Node(c.Followers(c.WaitLeader())[0])
+		harness.MustRestore(t, n, file)
+
+		for _, taken := range []cluster.Keys{before, after} {
+			keys := harness.List(taken)
+			link := &pb.CreateLink{TakenKey: keys[0], ByWriter: true, Link: &pb.Link{Url: "https://a.example/"}}
+			check.Error(t, harness.Create(harness.Patient(t), n, link, nil).Err)
+
+			link = &pb.CreateLink{TakenKey: keys[0], ByWriter: true, Link: &pb.Link{Url: "https://a.example/"}, Receipt: taken.Receipt}
+			check.NoError(t, harness.Create(harness.Patient(t), n, link, nil).Err)
+
+			returned := n.ReturnKeys(harness.Patient(t), "", taken.Receipt, keys[1:], nil)
+			check.ErrorIs(t, returned.Err, fsm.ErrInvalidReceipt)
 		}
 	})
 }

@@ -45,8 +45,8 @@
 // burn says how far above. If necessary, the new mark lies in the next tier (the keys of the next length).
 //
 // Below the new mark, the restore burns all leased, returned and unused positions. Their keys cannot be
-// issued or returned. Such a key gets a link only if held_keys keeps its lease, or if an admin puts a link
-// back.
+// issued or returned. Such a key gets a link only if held_keys keeps its lease, if a receipt from before a
+// disaster shows its holder, or if an admin puts a link back.
 //
 // One kind of position is not burned. A new leader jumps over some positions, and a restore job leaves these
 // unused, unless another history of the cluster may have issued them (see spare.go).

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
@@ -120,6 +121,10 @@ func (e *edit) finishMeta(t store.Table) {
 		lostlog.RecordOther(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
 	} else if (e.result.Adopted || e.ahead || e.result.Disaster) && e.now.uses(cmdset.Recoveries) {
 		lostlog.Record(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
+	}
+
+	if (e.result.Adopted || e.ahead) && e.now.uses(cmdset.EarlierReceipts) {
+		state.EarlierReceiptSecrets = receipts.Keep(state.EarlierReceiptSecrets, h.ReceiptSecrets...)
 	}
 
 	if e.now.uses(cmdset.LazyURLIndex) {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
-	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -135,11 +134,14 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	// A lease also moves the excluded keys that it passes over to used_keys. So such a key looks leased, and
 	// only excluded_keys shows that nobody received it.
 	lease, ok := tier.issuingLease(pos, op.BufferedTo)
-	if !ok || tier.exclusionAt(pos) == schema.NeverIssued {
+	isProved := !ok && t.provesBurned(op, tier, pos)
+	if !ok && !isProved || tier.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
-	if refused := t.checkReceipt(op, tier, pos, lease); refused != nil {
-		return refused
+	if !isProved {
+		if refused := t.checkReceipt(op, tier, pos, lease); refused != nil {
+			return refused
+		}
 	}
 	if t.bound.isBound(tier, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
@@ -225,10 +227,23 @@ func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.
 	case bytes.Equal(secret, state.ReceiptSecret):
 		return leaseInReceipt == lease.Lease
 	}
+	return receipts.NamesLastHolder(receipt, receipts.Find(state.EarlierReceiptSecrets, secret), pos, lease.Lease)
+}
 
-	// The receipt is older than a recovery, so it proves no lease that came after the recovery. It may name a
-	// later lease than this log has, because lost entries may have released the key and leased it again.
-	return lease.Index <= lostlog.LastRecovery(state) && leaseInReceipt >= lease.Lease
+// provesBurned reports whether the key at pos is burned, and the receipt of op shows who took the key before a
+// disaster. Such a key is never issued again, so the link takes it from nobody.
+//
+// A restore leaves the id of the lease in the rows that it burns. All other burned rows have the id 0.
+func (t *Tables) provesBurned(op *pb.CreateLink, tier *tier, pos uint64) bool {
+	state := t.tx.State
+	row := tier.holderAt(pos)
+	if row.GetPurpose() != schema.PurposeBurned {
+		return false
+	}
+
+	receipt, secret := receipts.OpenWithAny(op.Link.Owner, state.ReceiptSecret, state.EarlierReceiptSecrets, op.Receipt)
+	return secret != nil && receipt.Space == tier.row.Id &&
+		receipts.NamesLastHolder(receipt, receipts.Find(state.EarlierReceiptSecrets, secret), pos, row.Lease)
 }
 
 // bindGenerated binds a key that the leader took from its buffer. It refuses the key if the key is not part

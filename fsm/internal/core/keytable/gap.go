@@ -80,7 +80,7 @@ func (t *Tables) bindBehindGap(op *pb.CreateLink, key string) *pb.Result {
 	if t.bound.isBound(tier, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
-	if !tier.claimIssued(op, pos) {
+	if !tier.claimIssued(op, pos) && !t.provesBurned(op, tier, pos) {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Proof is a verified receipt: the signed list of keys that a caller was given. Such a receipt can be
@@ -27,7 +28,7 @@ type Proof struct {
 // receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.
 //
 // The short receipts get the secret of the original, so that they permit no more than the original does.
-func (s *Spaces) OpenProof(owner string, current []byte, earlier [][]byte, signed []byte) *Proof {
+func (s *Spaces) OpenProof(owner string, current []byte, earlier []*pb.EarlierSecret, signed []byte) *Proof {
 	receipt, secret := receipts.OpenWithAny(owner, current, earlier, signed)
 	if secret == nil {
 		return nil
