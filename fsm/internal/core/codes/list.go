@@ -151,6 +151,9 @@ func (l *lister) addRun(next codeID, end uint64, batch *pb.Take) {
 
 	l.noteChange(batch.NotBefore)
 	l.noteChange(batch.ExpiresAt)
+	if !l.mayMatch(batch) {
+		return
+	}
 
 	for next.pos < end {
 		if l.isFull() || l.scanned >= maxScanned {
@@ -161,6 +164,21 @@ func (l *lister) addRun(next codeID, end uint64, batch *pb.Take) {
 	}
 }
 
+// mayMatch reports whether a code of the batch can have the state that the query selects. All codes have the
+// state of their batch, except for those that were redeemed or revoked one by one.
+func (l *lister) mayMatch(batch *pb.Take) bool {
+	want := l.query.Refusal
+	if want == nil || *want == validity(batch, untouched, l.clock) {
+		return true
+	}
+	return batch.RevokedAt == 0 && hasUses(batch) && (*want == pb.Code_CODE_REDEEMED || *want == pb.Code_CODE_REVOKED)
+}
+
+// hasUses reports whether a code of the batch has a row that changes its state.
+func hasUses(batch *pb.Take) bool {
+	return batch.Counts.GetRedemptions() > 0 || batch.Counts.GetRevoked() > 0
+}
+
 // addStep is addRun for up to listStep positions. It returns the first position that it has not
 // looked at.
 func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, batch *pb.Take) uint64 {
@@ -169,7 +187,7 @@ func (l *lister) addStep(tier spacerow.Tier, first codeID, end uint64, batch *pb
 
 	// The counts save a scan for each unused batch. That matters if batches have one code each.
 	var uses map[uint64]*pb.CodeUse
-	if batch.Counts.GetRedemptions() > 0 || batch.Counts.GetRevoked() > 0 {
+	if hasUses(batch) {
 		uses = l.readUses(first, end)
 	}
 
