@@ -78,9 +78,10 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 		return false, err
 	}
 
+	holders := holderReader{view: view}
 	for _, grant := range result.Grants {
 		for pos := grant.From; pos < grant.From+grant.Count; {
-			row, err := readHolderRow(view, cmp.Or(grant.Space, firstID), pos)
+			row, err := holders.rowAt(cmp.Or(grant.Space, firstID), pos)
 			if err != nil {
 				return false, err
 			}
@@ -91,6 +92,26 @@ func WasReturned(db *store.DB, firstID uint32, result *pb.Result) (bool, error) 
 		}
 	}
 	return false, nil
+}
+
+// holderReader is readHolderRow for many positions. Exclusions cut one lease into thousands of grants that lie in
+// the same row, so holderReader reuses the last row of a lease.
+type holderReader struct {
+	view *store.View
+
+	row    *pb.Used
+	tierID uint32
+	from   uint64 // the position for which row was read
+}
+
+func (r *holderReader) rowAt(tierID uint32, pos uint64) (_ *pb.Used, err error) {
+	// A burned row does not tell whether held_keys has a lease for the next position.
+	isLease := r.row != nil && r.row.Purpose == pb.Purpose_LEASE
+	if !isLease || tierID != r.tierID || pos < r.from || pos >= r.row.To {
+		r.tierID, r.from = tierID, pos
+		r.row, err = readHolderRow(r.view, tierID, pos)
+	}
+	return r.row, err
 }
 
 // mayHideLease reports whether restoring a backup may have erased the record that a key was leased (reserved

@@ -1,0 +1,33 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestAReplayReadsTheRowOfItsGrantsOnce(t *testing.T) {
+	const count = 500
+
+	d := newDriver(t)
+	var excluded []string
+	for i := range uint64(count) {
+		excluded = append(excluded, d.key(digits, 2*i+1))
+	}
+	d.ok(cmd(&pb.ExcludeKeys{Keyspace: digits, Keys: excluded, Term: d.term}))
+	d.ok(generate(digits, 2*count))
+
+	request := direct(digits, count)
+	stored := d.ok(request)
+	stored.Replayed = true
+	check.Equal(t, len(stored.Grants), count)
+
+	replay := func() pb.Code { return check.Must(d.m.CheckReplay(request, stored)).Code }
+	check.Equal(t, replay(), pb.Code_OK)
+	check.Less(t, testing.AllocsPerRun(3, func() { replay() }), count/2)
+
+	// A return splits the row.
+	d.ok(returnKeys(d.receiptOf(digits, stored), d.keysOf(digits, stored)[count/2]))
+	check.Equal(t, replay(), pb.Code_NOT_RETURNABLE)
+}
