@@ -1,9 +1,8 @@
 package client
 
 import (
+	"strings"
 	"testing"
-
-	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestTextThatIsNotUTF8IsRefused(t *testing.T) {
@@ -16,14 +15,19 @@ func TestTextThatIsNotUTF8IsRefused(t *testing.T) {
 		"request":   map[string]any{"a": map[string]string{latin1: ""}},
 	} {
 		err := new(call).setJSON(request)
-		check.Error(t, err, field+" is not valid UTF-8")
-		check.True(t, HasCode(err, CodeInvalidRequest), "the error has the code of a node")
+		if want := field + " is not valid UTF-8"; !HasCode(err, CodeInvalidRequest) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s with %q", err, CodeInvalidRequest, want)
+		}
 	}
 
 	_, err := encodeBatch([]NewLink{{Title: "Müller"}, {Title: latin1}}, nil)
-	check.Error(t, err, "link 2: title")
+	if want := "link 2: title"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want an error with %q", err, want)
+	}
 
 	for _, valid := range []string{"Müller-1", "M\ufffdller-1", `\ufffd`} {
-		check.NoError(t, new(call).setJSON(NewLink{Title: valid}))
+		if err := new(call).setJSON(NewLink{Title: valid}); err != nil {
+			t.Errorf("the title %q: %v", valid, err)
+		}
 	}
 }

@@ -22,7 +22,7 @@ func TestNodesAuditTheirOwnChangesOfAccess(t *testing.T) {
 		audit.Wait(t, "admin token created: id=")
 		audit.Wait(t, "the cluster now requires tokens")
 		cfg := c.Config("n1")
-		cfg.AdminToken = nil
+		cfg.AdminToken, cfg.TokensOff = nil, true
 		c.Stop("n1")
 		c.RunWith(cfg)
 		audit.Wait(t, "the cluster no longer requires tokens")

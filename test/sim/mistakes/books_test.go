@@ -41,7 +41,7 @@ func TestTheShopKnowsItsOrderNumbers(t *testing.T) {
 	repeated, _ := keys.add("n1", "o-999999", "g-000064", "o-000064", "aB3xY9", "o-000000")
 
 	check.Equal(t, repeated, "")
-	check.DeepEqual(t, keys.orderNumbers(), []string{"o-000000", "o-000064", "o-999999"})
+	check.DeepEqual(t, keys.ofShop(orderSpace), []string{"o-000000", "o-000064", "o-999999"})
 }
 
 func TestARedemptionInALostHistoryStillCounts(t *testing.T) {
