@@ -46,12 +46,17 @@ type Authority struct {
 	key  crypto.Signer
 }
 
-// OpenAuthority reads the authority in dir, or makes one if there is none.
+// OpenAuthority reads the authority in dir, or makes one if there is none. It makes none beside the
+// certificates of nodes, because their cluster would refuse the certificates of another authority.
 func OpenAuthority(dir string) (a *Authority, made bool, err error) {
 	certPath, keyPath := filepath.Join(dir, CAFile), filepath.Join(dir, caKeyFile)
 	pair, err := textfile.KeyPair(certPath, keyPath)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !exists(certPath) && !exists(keyPath):
+		if name := findNodeCertificate(dir); name != "" {
+			return nil, false, fmt.Errorf("%s has %s, but not the CA that signed it: put %s and %s back, or name another directory for a new CA",
+				dir, name, CAFile, caKeyFile)
+		}
 		a, err = newAuthority(dir)
 		return a, true, err
 	case errors.As(err, new(textfile.KeyPairError)):
@@ -65,6 +70,28 @@ func OpenAuthority(dir string) (a *Authority, made bool, err error) {
 		return nil, false, fmt.Errorf("%s is no CA: put the CA's there, or name another directory for a new CA", certPath)
 	}
 	return &Authority{dir, pair.Leaf, signer}, false, nil
+}
+
+// findNodeCertificate returns the name of a node's certificate in dir, or "".
+func findNodeCertificate(dir string) string {
+	entries, _ := os.ReadDir(dir) // it may not exist yet
+	for _, entry := range entries {
+		if filepath.Ext(entry.Name()) == ".crt" && isOfNode(filepath.Join(dir, entry.Name())) {
+			return entry.Name()
+		}
+	}
+	return ""
+}
+
+func isOfNode(path string) bool {
+	data, _ := textfile.ReadPEM(path)
+	block, _ := pem.Decode(data)
+	if block == nil {
+		return false
+	}
+
+	cert, err := x509.ParseCertificate(block.Bytes)
+	return err == nil && NodeID(cert) != ""
 }
 
 func exists(path string) bool {

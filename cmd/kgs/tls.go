@@ -45,7 +45,8 @@ func newTLSInit() *cobra.Command {
 		Short: "Create a CA and a certificate for each node",
 		Long: `Create a CA in DIR (ca.crt, ca.key), and a certificate and a key for each node (n1.crt,
 n1.key). Nothing is overwritten. If DIR already contains a CA, it signs the certificates, so
-the same command creates certificates for new nodes later.
+the same command creates certificates for new nodes later. It creates no second CA beside
+the certificates of nodes. Commands for the same DIR take turns, except on Windows.
 
 A certificate is valid for localhost and the given hosts, at which clients reach the node.
 Between nodes, only the node id in the certificate counts. To renew a certificate, move its
@@ -60,6 +61,12 @@ Keep ca.key away from the nodes: anyone who has it can add nodes to the cluster.
 			if err := c.validate(); err != nil {
 				return cli.UsageError(cmd, "%v", err)
 			}
+
+			unlock, err := lockDir(cmd.Context(), c.dir)
+			if err != nil {
+				return err
+			}
+			defer unlock()
 			return c.run(as.Output(cmd))
 		},
 	}
