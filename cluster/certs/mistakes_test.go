@@ -1,7 +1,9 @@
 package certs
 
 import (
+	"bytes"
 	"encoding/pem"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +34,7 @@ func TestOpenNamesMistakesInTheFiles(t *testing.T) {
 	}{
 		"reversed chain":         {slices.Concat(ca, cert), key, "wrong order: the certificate of this key is number 2"},
 		"key and chain together": {slices.Concat(key, ca, cert), key, "wrong order: the certificate of this key is number 2"},
+		"no line end":            {slices.Concat(bytes.TrimSpace(cert), ca), key, "without a line end"},
 		"passphrase":             {cert, pkcs8, "passphrase"},
 		"traditional passphrase": {cert, traditional, "passphrase"},
 		"DER":                    {der.Bytes, key, "DER"},
@@ -51,4 +54,20 @@ func TestOpenNamesMistakesInTheFiles(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOpenNamesJoinedAuthorities(t *testing.T) {
+	_, dir := authority(t, "n1")
+	_, otherDir := authority(t)
+	files := Files{Cert: CertFile(dir, "n1"), Key: KeyFile(dir, "n1"), CA: filepath.Join(dir, CAFile)}
+	own, other := check.Must(os.ReadFile(files.CA)), check.Must(os.ReadFile(filepath.Join(otherDir, CAFile)))
+	open := func(parts ...[]byte) error {
+		check.NoError(t, os.WriteFile(files.CA, slices.Concat(parts...), 0o600))
+		_, err := Open(files, "n1")
+		return err
+	}
+
+	check.Contains(t, fmt.Sprint(open(bytes.TrimSpace(own), other)), CAFile+": two files were joined")
+	check.Contains(t, fmt.Sprint(open(other, bytes.TrimSpace(own), other)), CAFile+": two files were joined")
+	check.NoError(t, open(own, bytes.TrimSpace(other), other))
 }

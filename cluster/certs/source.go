@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -162,8 +163,7 @@ func (s *Source) parse(c *content) error {
 			return explained
 		}
 		if err != nil {
-			return fmt.Errorf("TLS certificate %s: %w; want one of the CA in %s, for clients and servers, as kgs tls init makes them; "+
-				"any intermediates must follow it in its file", s.files.Cert, err, s.files.CA)
+			return s.explainChain(c, err)
 		}
 		c.expires = firstEnd(verified)
 		c.due = renewalDue(verified...)
@@ -174,6 +174,18 @@ func (s *Source) parse(c *content) error {
 			s.files.Cert, s.node, NodeURI(s.node), chain[0].URIs, s.node)
 	}
 	return nil
+}
+
+// explainChain says why the certificate may not lead to the CA.
+func (s *Source) explainChain(c *content, err error) error {
+	if joined := textfile.CheckLineEnds(c.cert); joined != nil {
+		return fmt.Errorf("TLS certificate %s: %w", s.files.Cert, joined)
+	}
+	if joined := textfile.CheckLineEnds(c.ca); joined != nil {
+		return fmt.Errorf("TLS CA %s: %w", s.files.CA, joined)
+	}
+	return fmt.Errorf("TLS certificate %s: %w; want one of the CA in %s, for clients and servers, as kgs tls init makes them; "+
+		"any intermediates must follow it in its file", s.files.Cert, err, s.files.CA)
 }
 
 func chainOf(pair *tls.Certificate) ([]*x509.Certificate, error) {
@@ -192,7 +204,7 @@ func chainOf(pair *tls.Certificate) ([]*x509.Certificate, error) {
 func Roots(pem []byte) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("no certificate in it; want those of the CA in PEM, as ca.crt")
+		return nil, cmp.Or(textfile.CheckLineEnds(pem), errors.New("no certificate in it; want those of the CA in PEM, as ca.crt"))
 	}
 	return pool, nil
 }

@@ -1,12 +1,16 @@
 package textfile
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // KeyPair is tls.LoadX509KeyPair with decoded files.
@@ -36,6 +40,10 @@ func ParseKeyPair(cert, key []byte) (tls.Certificate, error) {
 		return pair, nil
 	}
 
+	if joined := cmp.Or(CheckLineEnds(cert), CheckLineEnds(key)); joined != nil {
+		return pair, joined
+	}
+
 	for _, block := range pemBlocks(key) {
 		if block.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
 			return pair, KeyPairError("the key is encrypted with a passphrase: write a copy without one, with openssl pkey -in FILE -out NEW-FILE")
@@ -54,6 +62,21 @@ func ParseKeyPair(cert, key []byte) (tls.Certificate, error) {
 		return pair, KeyPairError("the certificate is in the binary format DER: convert it to PEM, with openssl x509 -inform der -in FILE -out NEW-FILE")
 	}
 	return pair, err
+}
+
+var joinedBlocks = lazy.Regexp(`-----END [A-Z0-9 ]+-----[ \t\x{FEFF}]*-----BEGIN `)
+
+// CheckLineEnds returns a KeyPairError if one PEM block begins on the line that ends another, as after
+// 'cat' of a file without a final line end. Package pem skips both blocks. The file may work without
+// them, so call this only to explain a failure.
+func CheckLineEnds(data []byte) error {
+	at := joinedBlocks().FindIndex(data)
+	if at == nil {
+		return nil
+	}
+
+	line := 1 + bytes.Count(data[:at[0]], []byte("\n"))
+	return KeyPairError(fmt.Sprintf("two files were joined without a line end: in line %d, start a new line at -----BEGIN", line))
 }
 
 func pemBlocks(data []byte) (blocks []*pem.Block) {

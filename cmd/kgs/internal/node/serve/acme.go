@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -107,7 +108,8 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(data) {
-		return nil, fmt.Errorf("--acme-ca %s: want a file with certificates in PEM format", f.ca)
+		cause := cmp.Or(textfile.CheckLineEnds(data), errors.New("want a file with certificates in PEM format"))
+		return nil, fmt.Errorf("--acme-ca %s: %w", f.ca, cause)
 	}
 	return roots, nil
 }
