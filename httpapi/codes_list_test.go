@@ -40,8 +40,8 @@ func TestEveryNodeListsTheIssuedCodes(t *testing.T) {
 			check.DeepEqual(t, s.listed(node, client.CodeQuery{State: client.StateRevoked}), small.Keys[1:2])
 		}
 
-		first := fmt.Sprintf(`{"codes":[{"code":%q,"take":%q,"label":"spring & co","state":"valid","uses_left":1}],"next_cursor":"`, small.Keys[0], small.Take)
-		s.send(giftCodes+"?limit=1", "").wantText(first).wantHeader("Cache-Control", "no-store")
+		first := fmt.Sprintf(`{"codes":[{"code":%q,"take":%q,"label":"spring & co","state":"valid","uses_left":1,"issued_at":"`, small.Keys[0], small.Take)
+		s.send(giftCodes+"?limit=1", "").wantText(first, `Z"}],"next_cursor":"`).wantHeader("Cache-Control", "no-store")
 		s.send(giftCodes+"?label=none", "").wantText(`{"codes":[],"next_cursor":null}`)
 	})
 }

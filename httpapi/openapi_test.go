@@ -186,7 +186,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Restored": "backup.restoredJSON", "Backup": "backup.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
 		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",
 		"CodeState": "codes.stateJSON", "CodeUse": "codes.useJSON", "Redemption": "codes.redemptionJSON", "Take": "codes.batchJSON",
-		"Label": "client.Label", "ListedCode": "client.ListedCode", "CodeCounts": "client.CodeCounts", "UpdatedTake": "codes.updatedBatchJSON",
+		"Label": "client.Label", "ListedCode": "codes.listedJSON", "CodeCounts": "client.CodeCounts", "UpdatedTake": "codes.updatedBatchJSON",
 		"Token": "tokens.tokenJSON", "LinkDomain": "domains.domainJSON", "Certificate": "domains.certificateJSON",
 		"ShortUrl": "shlink.shortURLJSON", "ShortUrlMeta": "shlink.shortURLMetaJSON", "VisitsSummary": "shlink.visitsSummaryJSON",
 		"Pagination": "shlink.paginationJSON", "TagStats": "shlink.tagStatsJSON", "RedirectRules": "shlink.redirectRulesJSON",

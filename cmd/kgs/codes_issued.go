@@ -37,7 +37,8 @@ func newCodesList(f *remote.Flags) *cobra.Command {
 		Use:   "list",
 		Short: "List the issued codes with their states",
 		Long: `List the issued codes with their batch, label, state and uses left. This needs the role
-admin, and appears in the audit log. All formats stream, which suits millions.
+admin, and appears in the audit log. All formats stream, which suits millions. CSV and JSON
+also have the times of issue and expiry.
 
 The codes of a batch come in the order of issue, so --take with --to text prints the file of
 'kgs codes issue' again. The batches themselves come in no particular order. In CSV, a text
@@ -122,6 +123,9 @@ func (l *codesList) run(ctx context.Context, s *remote.Session, keyspace string,
 		return cli.Local(err)
 	}
 
+	if count == 0 {
+		noteUnknownLabel(ctx, s, keyspace, l.query.Label)
+	}
 	if misleads {
 		fmt.Fprintln(s.Stderr, spreadsheetWarning)
 	}
@@ -148,7 +152,7 @@ func (l *codesList) layout(s *remote.Session, form client.Keyspace) codeLayout {
 	case l.to == "text":
 		return codeLayout{row: func(code client.ListedCode) []byte { return []byte(code.Code + "\n") }}
 	case l.to == "csv":
-		return codeLayout{head: "code,take,label,state,uses_left\n", row: codeAsCSV}
+		return codeLayout{head: "code,take,label,state,uses_left,issued_at,expires_at\n", row: codeAsCSV}
 	case l.to == "jsonl":
 		return codeLayout{row: codeAsJSON}
 	case s.Out.JSON:
@@ -170,12 +174,13 @@ func (l *codesList) layout(s *remote.Session, form client.Keyspace) codeLayout {
 
 func codeAsCSV(code client.ListedCode) []byte {
 	usesLeft := strconv.FormatUint(code.UsesLeft, 10)
-	return textfile.CSVLine(',', textfile.Inert(code.Code), code.Take, textfile.Inert(code.Label), code.State, usesLeft)
+	return textfile.CSVLine(',', textfile.Inert(code.Code), code.Take, textfile.Inert(code.Label), code.State, usesLeft,
+		csvTime(code.IssuedAt), csvTime(code.ExpiresAt))
 }
 
 func codeAsJSON(code client.ListedCode) []byte {
 	var line bytes.Buffer
-	_ = cli.WriteJSON(&line, code) // strings and a number always encode
+	_ = cli.WriteJSON(&line, code) // what was decoded always encodes
 	return line.Bytes()
 }
 

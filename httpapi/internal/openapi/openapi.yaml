@@ -307,7 +307,7 @@ paths:
         '200':
           description: A page.
           content:
-            application/json: {schema: CodePage, example: {codes: [{code: G-4VB67BAJEEGM93SV, take: '1795554857000000', label: spring, state: valid, uses_left: 1}], next_cursor: null}}
+            application/json: {schema: CodePage, example: {codes: [{code: G-4VB67BAJEEGM93SV, take: '1795554857000000', label: spring, state: valid, uses_left: 1, issued_at: '2026-11-24T21:14:17.000Z'}], next_cursor: null}}
   /v1/keyspaces/{name}/redemptions:
     get:
       tags: [codes]
@@ -2355,13 +2355,15 @@ components:
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     ListedCode:
       type: object
-      required: [code, take, state, uses_left]
+      required: [code, take, state, uses_left, issued_at]
       properties:
         code: *issuedCode
         take: {type: string}
         label: {type: string}
         state: {type: string, enum: *listedStates, description: As in the response of verifying.}
         uses_left: {type: integer, format: int64}
+        issued_at: {type: string, format: date-time}
+        expires_at: {type: string, format: date-time, description: Absent if the code never expires.}
     CodePage:
       type: object
       required: [codes, next_cursor]

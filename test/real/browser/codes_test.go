@@ -212,7 +212,7 @@ func TestDownloadOfABatch(t *testing.T) {
 
 	check.True(t, save("txt", "4") == issued, "the text is the issued file")
 	csv := strings.TrimPrefix(save("csv", ""), "\ufeff")
-	check.Contains(t, csv[:200], `,"'=A1,""ü""",redeemed,0`)
+	check.Contains(t, csv[:300], `,"'=A1,""ü""",redeemed,0,2`)
 	check.True(t, csv == kgs(`codes list --keyspace gifts --csv --label =A1,"ü"`), "the CSV is that of the command")
 
 	// Only admins are offered the download.

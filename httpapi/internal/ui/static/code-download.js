@@ -13,8 +13,9 @@ const pageSize = 10_000;
 
 const formats = {
   csv: {
-    header: `\ufeff${csvLine(["code", "take", "label", "state", "uses_left"])}`, // Excel needs the byte order mark
-    line: ({ code, take, label = "", state, uses_left: usesLeft }) => csvLine([markText(code), take, markText(label), state, String(usesLeft)]),
+    header: `\ufeff${csvLine(["code", "take", "label", "state", "uses_left", "issued_at", "expires_at"])}`, // Excel needs the byte order mark
+    line: ({ code, take, label = "", state, uses_left: usesLeft, issued_at: issuedAt = "", expires_at: expiresAt = "" }) =>
+      csvLine([markText(code), take, markText(label), state, String(usesLeft), issuedAt, expiresAt]),
   },
   txt: { header: "", line: ({ code }) => `${code}\n` },
 };
