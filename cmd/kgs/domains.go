@@ -20,6 +20,11 @@ func newDomains() *cobra.Command {
 		newDomainsAdd(f), newDomainsList(f), newDomainsUpdate(f), newDomainsDelete(f), newDomainsRetry(f)))
 }
 
+type addedDomain struct {
+	client.Domain
+	creation
+}
+
 func newDomainsAdd(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
 	var ifNotExists bool
@@ -34,13 +39,19 @@ Once the default domain has links, the nodes need --base-url, which says what ho
 		Example: `  kgs domains add go.example.com --root-url https://example.com/
   kgs links create https://example.com/jobs --domain go.example.com --alias jobs`,
 		Args: cli.Args("DOMAIN"),
-		RunE: f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			domain, err := s.AddDomain(ctx, args[0], targets)
+			outcome := creation{Created: err == nil}
 			if refusal, ok := errors.AsType[*client.Error](err); ok && ifNotExists && refusal.Code == client.CodeDomainExists {
-				return findSameDomain(ctx, s, args[0], targets, refusal)
+				domain, err = findSameDomain(ctx, s, args[0], targets, refusal)
 			}
-			return domain, err
-		})),
+			if err != nil {
+				return err
+			}
+
+			outcome.note(s, "domain", domain.Name)
+			return s.Out.Print(addedDomain{domain, outcome}, func(t *display.Table) { domainRow(t, domain) })
+		}),
 	})
 
 	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the domain exists with the given settings")

@@ -104,6 +104,9 @@ var elsewhere = []string{
 	"kgs codes verify", "kgs codes list", "kgs codes takes", "kgs codes labels", "kgs codes redemptions",
 }
 
+// repeatable are the commands that add the field "created" to the API's answer.
+var repeatable = []string{"kgs keyspace create", "kgs token create", "kgs webhooks create", "kgs domains add"}
+
 // TestFormats: every command that prints data has --format and can print JSON. If the API returns the same
 // data, the JSON is complete.
 func TestFormats(t *testing.T) {
@@ -146,6 +149,12 @@ func TestFormats(t *testing.T) {
 				delete(answer.(map[string]any), "progress")
 			}
 			want = answer
+			if slices.Contains(repeatable, path) {
+				printed := maps.Clone(answer.(map[string]any))
+				printed["created"] = true
+				want = printed
+				status = http.StatusCreated
+			}
 			args = append(args, "--addr", serveOnce(t, run.route, status, answer))
 		}
 		got := kgs.Run(t, "", append(args, "--format", "json")...)

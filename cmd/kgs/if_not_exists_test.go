@@ -41,6 +41,47 @@ func TestTLSInitIfNotExists(t *testing.T) {
 	run("--nodes n3 --days 9999").Want(t, cli.ExitLocal, "does not match")
 }
 
+func TestTLSInitCreatesNoSecondCA(t *testing.T) {
+	t.Chdir(t.TempDir())
+	wantRun(t, cli.ExitOK, "tls init --dir tls --nodes n1")
+
+	// A certificate that is no node's does not count.
+	check.NoError(t, os.Rename("tls/ca.crt", "tls/other.crt"), os.Remove("tls/ca.key"))
+	wantRun(t, cli.ExitLocal, "tls init --dir tls --nodes n2 --if-not-exists", "n1.crt", "put ca.crt and ca.key back")
+	check.Equal(t, len(check.Must(os.ReadDir("tls"))), 3)
+
+	check.NoError(t, os.Remove("tls/n1.crt"))
+	wantRun(t, cli.ExitOK, "tls init --dir tls --nodes n2", "ca.key")
+}
+
+func TestRepeatableCommandsSayWhetherTheyCreate(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	t.Chdir(t.TempDir())
+	check.NoError(t, os.WriteFile("token", []byte(wantRun(t, cli.ExitOK, "token generate")), 0o600))
+
+	for _, line := range []string{
+		"keyspace create orders --alphabet digits --length 9 --standalone",
+		"token create --role read --from-file token",
+		"domains add go.example",
+		"webhooks create https://crm.example/ --paused",
+	} {
+		args := strings.Fields(line + " --if-not-exists --json")
+
+		first := kgs.Run(t, "", args...).Want(t, cli.ExitOK)
+		check.Contains(t, first.Stdout, `"created":true`)
+		check.Contains(t, first.Stderr, "created the ")
+
+		second := kgs.Run(t, "", args...).Want(t, cli.ExitOK)
+		check.Contains(t, second.Stdout, `"created":false`)
+		check.Contains(t, second.Stderr, " exists already")
+		check.Equal(t, strings.Contains(second.Stderr, "created"), false)
+	}
+
+	wantRun(t, cli.ExitOK, "keyspace create pins --alphabet digits --length 7 --standalone --dry-run --json", `"created":false`)
+	wantRun(t, cli.ExitOK, "token create --role read --json", `"created":true`)
+	wantRun(t, cli.ExitLocal, "token create --role read --if-not-exists", "--from-file")
+}
+
 func TestDomainsAndWebhooksIfNotExists(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	run := func(line string) clitest.Result { return kgs.Run(t, "", strings.Fields(line)...) }
@@ -48,8 +89,8 @@ func TestDomainsAndWebhooksIfNotExists(t *testing.T) {
 	const add = "domains add Bücher.example --root-url https://a.example/ --keyspace default --try-lower-case"
 	first := run(add + " --if-not-exists")
 	first.Want(t, cli.ExitOK, "xn--bcher-kva.example")
-	check.Equal(t, run(add+" --if-not-exists"), first)
-	check.Equal(t, run("domains add bücher.example --if-not-exists"), first)
+	check.Equal(t, run(add+" --if-not-exists").Want(t, cli.ExitOK).Stdout, first.Stdout)
+	check.Equal(t, run("domains add bücher.example --if-not-exists").Want(t, cli.ExitOK).Stdout, first.Stdout)
 
 	run(add).Want(t, cli.ExitServer, "exists")
 	run(add+" --if-not-exists --paused-url https://b.example/").Want(t, cli.ExitServer, `--paused-url "", not "https://b.example/"`)

@@ -188,6 +188,13 @@ func warnIfNoTokens(ctx context.Context, s *remote.Session) {
 	}
 }
 
+type createdKeyspace struct {
+	client.Keyspace
+	creation
+}
+
+func (k createdKeyspace) rows(t *display.Table) { keyspaceRows(t, k.Keyspace) }
+
 func newKeyspaceCreate(f *remote.Flags) *cobra.Command {
 	var k client.NewKeyspace
 	var blocklist string
@@ -236,33 +243,42 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow the form of another key space, for keys that never become links; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space (default: true with --redeemable)")
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "show the size and a few keys of this form, and create nothing")
+	cmd.Flags().Bool("if-not-exists", false, "succeed if the key space exists with this definition, as the command also does without this flag")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	question := cli.NewQuestion(cmd)
-	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
 		k.Unrestricted = cmd.Flags().Changed("restricted") && !k.Restricted
 		k.OptionalReceipt = cmd.Flags().Changed("require-receipt") && !k.RequireReceipt
 		if k.Floor > 0 && !k.DryRun && question.IsDue() {
 			if err := floor.ConfirmCreation(ctx, s, question, k); err != nil {
-				return client.Keyspace{}, err
+				return err
 			}
 		}
 
 		made, err := s.CreateKeyspace(ctx, k)
+		if err != nil {
+			return err
+		}
+
+		result := createdKeyspace{made, creation{Created: !made.Existed && !k.DryRun}}
+		if !k.DryRun {
+			result.note(s, "key space", made.Name)
+		}
 		if made.Note != "" {
 			fmt.Fprintf(s.Stderr, "note: %s\n", made.Note)
 		}
-		if err == nil && k.DryRun {
+		if k.DryRun {
 			noteDryRun(s.Stderr, made)
-			return made, nil
+			return s.Out.Print(result, result.rows)
 		}
 		noteKeptSettings(s, k, made)
-		if err == nil && k.Restricted {
+		if k.Restricted {
 			warnIfNoTokens(ctx, s)
 		}
 
-		return made, err
-	}))
+		return s.Out.Print(result, result.rows)
+	})
 
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if k.Alphabet == "" || k.Length == 0 {

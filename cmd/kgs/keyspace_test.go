@@ -23,7 +23,7 @@ func TestKeyspaceCreate(t *testing.T) {
 	words := clitest.WriteFile(t, "\ufefffoo # a word\r\n\r\n# none\r\n  \"bar\",\r\n[\"a b\", \"#1\", \"sh#t\", \"baz\"] # one, two")
 	got := kgs.Run(t, "", "keyspace", "create", "vouchers", "--alphabet", "digits", "--length", "10", "--prefix", "V-", "--check", "--blocklist", words, "--addr", url)
 	want := "name      vouchers\nalphabet  0123456789\nlength    10\nprefix    V-\ncheck     a character at the end\nblocked   2 words\nsize      10000000000\n"
-	if got.Code != cli.ExitOK || got.Stdout != want || got.Stderr != "note: one is skipped\n" {
+	if got.Code != cli.ExitOK || got.Stdout != want || got.Stderr != "created the key space vouchers\nnote: one is skipped\n" {
 		t.Errorf("%+v, want %q", got, want)
 	}
 	if want := `{"name":"vouchers","alphabet":"digits","length":10,"prefix":"V-","check":true,"blocklist":["foo","bar","a b","sh","baz"]}`; body != want {

@@ -25,6 +25,11 @@ func newToken() *cobra.Command {
 		newTokenCreate(f), newTokenGenerate(f), newTokenList(f), newTokenRevoke(f), newTokenRecover(f)))
 }
 
+type createdToken struct {
+	client.Token
+	creation
+}
+
 func newTokenCreate(f *remote.Flags) *cobra.Command {
 	var token client.NewToken
 	var file string
@@ -58,20 +63,28 @@ token that was revoked or has expired.`,
 	cmd.Flags().StringVar(&token.Keyspace, "keyspace", "", "`NAME` of the only key space that the token can use, with the role read or keys (default: all)")
 	cmd.Flags().BoolVar(&token.Checkout, "checkout", false, "let the token only verify, redeem and undo; it needs --role keys and --keyspace")
 	cmd.Flags().StringVar(&file, "from-file", "", "`FILE` with the token to register, or - for stdin (default: a new random token)")
+	ifNotExists := cmd.Flags().Bool("if-not-exists", false, "succeed if the token of --from-file exists with these flags, as the command also does without this flag")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
-	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Token, error) {
+	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (createdToken, error) {
 		if file == "" {
 			if err := cli.KeepOutputPrivate(cmd); err != nil {
-				return client.Token{}, err
+				return createdToken{}, err
 			}
-			return s.CreateToken(ctx, token)
+			made, err := s.CreateToken(ctx, token)
+			return createdToken{made, creation{Created: true}}, err
 		}
 
 		text, err := readSuppliedToken(cmd, file)
 		if err != nil {
-			return client.Token{}, cli.Local(fmt.Errorf("--from-file: %w", err))
+			return createdToken{}, cli.Local(fmt.Errorf("--from-file: %w", err))
 		}
-		return s.RegisterToken(ctx, text, token)
+
+		made, err := s.RegisterToken(ctx, text, token)
+		result := createdToken{made, creation{Created: !made.Existed}}
+		if err == nil {
+			result.note(s, "token", made.ID)
+		}
+		return result, err
 	}))
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if token.Role == "" {
@@ -79,6 +92,9 @@ token that was revoked or has expired.`,
 		}
 		if cmd.Flags().Changed("ttl") && token.TTL <= 0 {
 			return cli.UsageError(cmd, "--ttl %s: want more than 0", token.TTL)
+		}
+		if *ifNotExists && !cmd.Flags().Changed("from-file") {
+			return cli.UsageError(cmd, "a random token never exists, so --if-not-exists needs --from-file; 'kgs token generate' prints a token for that file")
 		}
 		if file == "-" && cmd.Flag("token-file").Value.String() == "-" {
 			return cli.UsageError(cmd, "--from-file and --token-file cannot both read stdin")
@@ -123,12 +139,12 @@ func printToken(f *remote.Flags, cmd *cobra.Command, token string) error {
 	return f.Format.Output(cmd).Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
 }
 
-func createdTokenRows(t *display.Table, made client.Token) {
+func createdTokenRows(t *display.Table, made createdToken) {
 	t.RowIf(made.Text != "", "token", made.Text)
 	t.Row("id", made.ID)
 	t.Row("role", made.Role)
 	t.Row("name", made.Name)
-	t.Row("expires", expiry(made))
+	t.Row("expires", expiry(made.Token))
 	t.RowIf(made.Domain != "", "domain", made.Domain)
 	t.RowIf(made.Keyspace != "", "keyspace", made.Keyspace)
 	t.RowIf(made.Checkout, "checkout", "can only verify, redeem and undo")

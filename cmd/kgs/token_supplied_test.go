@@ -52,7 +52,8 @@ func TestSuppliedTokensFromStartToRevocation(t *testing.T) {
 	first := create(shop, "--role", "keys", "--ttl", "30d", "--from-file", "-")
 	first.Want(t, cli.ExitOK, shop[4:12])
 	for _, content := range []string{shop + "\n", "\ufeff" + shop + "\r\n\r\n", "\xff\xfe" + strings.Join(strings.Split(shop, ""), "\x00") + "\x00"} {
-		check.Equal(t, create("", "--role", "keys", "--ttl", "30d", "--from-file", clitest.WriteFile(t, content)), first)
+		again := create("", "--role", "keys", "--ttl", "30d", "--from-file", clitest.WriteFile(t, content))
+		check.Equal(t, again.Want(t, cli.ExitOK).Stdout, first.Stdout)
 	}
 	create(shop, "--role", "read", "--ttl", "30d", "--from-file", "-").Want(t, cli.ExitServer, "role keys, not read")
 	kgs.Run(t, "", "keys", "take", "--token", shop).Want(t, cli.ExitOK)

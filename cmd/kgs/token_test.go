@@ -35,7 +35,7 @@ func TestTokenCommands(t *testing.T) {
 	at := display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	until := display.Time(time.Date(2126, 1, 2, 3, 4, 5, 0, time.UTC))
 	kgs.CheckOutput(t, url, []string{"token", "create", "--role", "write", "--name", "ci", "--ttl", "720h"},
-		"token    kgs_Id345678_x\nid       Id345678\nrole     write\nname     ci\nexpires  "+until+"\n", made+"\n")
+		"token    kgs_Id345678_x\nid       Id345678\nrole     write\nname     ci\nexpires  "+until+"\n", strings.TrimSuffix(made, "}")+`,"created":true}`+"\n")
 	if want := `{"role":"write","name":"ci","ttl":"720h0m0s"}`; body != want || once != "" {
 		t.Errorf("sent %s under %q, want %s", body, once, want)
 	}

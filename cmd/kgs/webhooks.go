@@ -104,6 +104,11 @@ func completeWebhooks(ctx context.Context, s *remote.Session) (ids []cobra.Compl
 	return ids, err
 }
 
+type createdWebhook struct {
+	client.Webhook
+	creation
+}
+
 func newWebhookCreate(f *remote.Flags) *cobra.Command {
 	var w client.NewWebhook
 	cmd := &cobra.Command{
@@ -118,10 +123,19 @@ If the receiver needs a header such as Authorization, put it into a file for --h
 		Example: `  kgs webhooks create https://crm.example/kgs --name crm
   kgs webhooks create https://stats.example/kgs --events visits.counted --visits-interval 1h`,
 		Args: cli.Args("URL"),
-		RunE: f.Run(remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			w.URL = args[0]
-			return s.CreateWebhook(ctx, w)
-		})),
+			hook, err := s.CreateWebhook(ctx, w)
+			if err != nil {
+				return err
+			}
+
+			outcome := creation{Created: !hook.Existed}
+			if w.IfNotExists {
+				outcome.note(s, "webhook", hook.ID)
+			}
+			return s.Out.Print(createdWebhook{hook, outcome}, func(t *display.Table) { webhookRows(t, hook) })
+		}),
 	}
 
 	addWebhookFlags(cmd, &w)

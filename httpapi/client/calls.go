@@ -57,21 +57,42 @@ func (c *Client) mutate(ctx context.Context, method, path string, body any, opts
 // exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may
 // be nil.
 func (c *Client) exchange(ctx context.Context, call *call, body, into any) (Meta, error) {
+	got, err := c.answerTo(ctx, call, body, into)
+	if got == nil {
+		return Meta{}, err
+	}
+	return got.meta(), err
+}
+
+// createOrFind is exchange for a call that is answered with 201 if it creates something, and with 200 if
+// that has existed.
+func (c *Client) createOrFind(ctx context.Context, call *call, body, into any) (existed bool, err error) {
+	got, err := c.answerTo(ctx, call, body, into)
+	return err == nil && got.status == http.StatusOK, err
+}
+
+// answerTo is exchange, but returns the whole response, or nil if there is none.
+func (c *Client) answerTo(ctx context.Context, call *call, body, into any) (*answer, error) {
 	if body != nil {
 		if err := call.setJSON(body); err != nil {
-			return Meta{}, err
+			return nil, err
 		}
 	}
 
 	call.result = into
 	got, err := c.do(ctx, call)
 	if err != nil {
-		return Meta{}, err
+		return nil, err
 	}
 	if into != nil {
 		err = got.decode(into)
 	}
-	return got.meta(), err
+	return got, err
+}
+
+// keyedPost returns a POST with an idempotency key.
+func keyedPost(path string, opts []Option) *call {
+	return &call{method: http.MethodPost, path: path, idempotencyKey: keyOrNew(optionsOf(opts).idempotencyKey)}
 }
 
 // textDuration is a duration as the API expects it.
