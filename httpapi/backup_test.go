@@ -137,6 +137,37 @@ func TestABrokenOffBackupIsSeen(t *testing.T) {
 	}
 }
 
+// endlessBackup writes until the download fails, and then reports the error.
+type endlessBackup struct {
+	*testNode
+	ended chan error
+}
+
+func (n endlessBackup) Backup(_ context.Context, w io.Writer) (err error) {
+	for err == nil {
+		_, err = w.Write(make([]byte, 1<<20))
+	}
+	n.ended <- err
+	return err
+}
+
+// A client that passes a backup on over a slow link reads it in bursts.
+func TestADownloadMayStallForMinutes(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := endlessBackup{newNode(t), make(chan error, 1)}
+		s := serverWith(t, Config{Service: node})
+		request := check.Must(http.NewRequest("GET", "http://n1"+snapshotPath, nil))
+		response := check.Must(serveHastily(t, s, snapshotStall, nil).RoundTrip(request))
+		defer response.Body.Close()
+
+		time.Sleep(9 * time.Minute)
+		check.Equal(t, len(node.ended), 0)
+		time.Sleep(2 * time.Minute)
+		check.Equal(t, len(node.ended), 1)
+	})
+}
+
 // slowRestore takes longer than the server's timeout for a request.
 type slowRestore struct{ *testNode }
 

@@ -46,6 +46,10 @@ type Handler struct {
 // the size of a backup is.
 const maxStall = time.Minute
 
+// maxDownloadStall is longer than maxStall, because the client may pass a backup on over a slow link.
+// The buffers between the node and that link then hide megabytes of progress.
+const maxDownloadStall = 10 * time.Minute
+
 // Save is GET /v1/cluster/snapshot: a backup, or its header. The request's deadline only
 // applies to its first byte.
 func (h *Handler) Save(ctx context.Context, c echo.Context) error {
@@ -64,7 +68,7 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 		return nil
 	}
 	err := write(ctx, w)
-	w.deadline.Within(maxStall) // for what net/http has buffered
+	w.deadline.Within(maxDownloadStall) // for what net/http has buffered
 	if !c.Response().Committed {
 		return err
 	}
@@ -93,7 +97,7 @@ func (w *backupWriter) Write(p []byte) (int, error) {
 		w.finish = conns.ResetUnlessFinished(w.c.Response(), w.c.Request())
 		w.begin()
 	}
-	w.deadline.Within(maxStall)
+	w.deadline.Within(maxDownloadStall)
 	defer w.deadline.Clear()
 	return w.c.Response().Write(p)
 }

@@ -26,7 +26,7 @@ import (
 // Scheme starts every location in a bucket.
 const Scheme = "s3://"
 
-// partSize is the memory that an upload needs. S3 allows 10,000 parts, so files can have 78 GiB.
+// partSize is half of the memory that an upload needs. S3 allows 10,000 parts, so files can have 78 GiB.
 const partSize = 8 << 20
 
 // stallTimeout is how long a connection may transfer nothing. Tests shorten it.
@@ -183,23 +183,26 @@ func (d *Dir) Remove(ctx context.Context, name string) error {
 
 // Upload is a file that is being written. It becomes visible only if Close is called.
 type Upload struct {
-	pipe  *io.PipeWriter
+	pipe  *pacedPipe
 	ended chan struct{}
 	err   error // set before ended is closed
 }
 
 // Create starts an upload. The caller must call Close or Abort.
 func (d *Dir) Create(ctx context.Context, name string) *Upload {
-	r, w := io.Pipe()
-	u := &Upload{pipe: w, ended: make(chan struct{})}
+	u := &Upload{pipe: newPacedPipe(), ended: make(chan struct{})}
 	// The service verifies each part by its MD5. For Google, the client sends no parts and
 	// cannot compute it.
-	options := minio.PutObjectOptions{PartSize: partSize, SendContentMd5: !s3utils.IsGoogleEndpoint(*d.client.EndpointURL())}
+	options := minio.PutObjectOptions{
+		PartSize:       partSize,
+		SendContentMd5: !s3utils.IsGoogleEndpoint(*d.client.EndpointURL()),
+		Progress:       progress{u.pipe},
+	}
 	go func() {
 		defer close(u.ended)
-		_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, r, -1, options)
+		_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, u.pipe, -1, options)
 		u.err = d.explain(name, err)
-		r.CloseWithError(u.err)
+		u.pipe.end(cmp.Or(u.err, io.ErrClosedPipe))
 	}()
 	return u
 }
@@ -208,14 +211,14 @@ func (u *Upload) Write(p []byte) (int, error) { return u.pipe.Write(p) }
 
 // Close completes the upload, and returns once the service has stored the file.
 func (u *Upload) Close() error {
-	u.pipe.Close()
+	u.pipe.end(io.EOF)
 	<-u.ended
 	return u.err
 }
 
 // Abort deletes the uploaded parts. It does nothing after Close.
 func (u *Upload) Abort() {
-	u.pipe.CloseWithError(errors.New("upload aborted"))
+	u.pipe.end(errors.New("upload aborted"))
 	<-u.ended
 }
 
