@@ -265,6 +265,10 @@ func TestClientCommandsRunAsPrinted(t *testing.T) {
 	}
 	check.AwaitTrue(t, "the node accepts the token", func() bool { return run("", "cluster status --check").Code == cli.ExitOK })
 
+	// Without the CA, the advice is that for a command, and not that for a Go program.
+	untrusted := kgs.Run(t, "", "keys", "take", "--addr", "https://"+flags[1]).Want(t, cli.ExitServer, "--ca")
+	check.Equal(t, strings.Contains(untrusted.Stderr, "Config.TLS"), false)
+
 	// paste runs the command between two texts of a message.
 	paste := func(message, before, after string) {
 		t.Helper()
@@ -282,6 +286,15 @@ func TestClientCommandsRunAsPrinted(t *testing.T) {
 	// A warning in the status.
 	check.Equal(t, run("", "keyspace create --alphabet 0123456789 --length 6 --standalone --floor 990000 tiny").Code, cli.ExitOK)
 	paste(run("", "cluster status").Want(t, cli.ExitOK).Stdout, "\n    ", "\n")
+	check.Contains(t, run("", "keyspace stats tiny --json").Want(t, cli.ExitOK).Stdout, `"grows":true`)
+
+	// A monitor's warning, which the admin pastes into a shell with the admin's token.
+	shell.script("kgs token generate >monitor.token")
+	run("", "token create --role read --from-file monitor.token").Want(t, cli.ExitOK)
+	run("", "keyspace update tiny --grow=false").Want(t, cli.ExitOK)
+	mailed := run("", "cluster status --token-file monitor.token").Want(t, cli.ExitOK).Stdout
+	t.Setenv("KGS_TOKEN_FILE", "my token")
+	paste(mailed, "\n    ", "\n")
 	check.Contains(t, run("", "keyspace stats tiny --json").Want(t, cli.ExitOK).Stdout, `"grows":true`)
 
 	// A refusal of the node.

@@ -53,3 +53,14 @@ func Done(ctx context.Context) {
 		o.Done()
 	}
 }
+
+type ownAdviceKey struct{}
+
+// WithOwnAdvice returns a context for calls whose errors must not name options of the client, because
+// the command names its flags instead.
+func WithOwnAdvice(ctx context.Context) context.Context {
+	return context.WithValue(ctx, ownAdviceKey{}, true)
+}
+
+// HasOwnAdvice reports whether ctx comes from WithOwnAdvice.
+func HasOwnAdvice(ctx context.Context) bool { return ctx.Value(ownAdviceKey{}) != nil }

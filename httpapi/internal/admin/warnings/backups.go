@@ -1,6 +1,7 @@
 package warnings
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +18,18 @@ const (
 	firstBackupTime = time.Hour
 )
 
-// saveCommand protects the data until the schedule works again.
-const saveCommand = "kgs snapshot save manual.backup"
+// saveCommand returns the command that saves a backup by hand. A backup may stop a damaged node, so the
+// command then names the healthy nodes, or else those without damage.
+func saveCommand(nodes []cluster.NodeStatus) string {
+	const save = "kgs snapshot save manual.backup"
+	if !slices.ContainsFunc(nodes, isDamaged) {
+		return save
+	}
+
+	isHealthy := func(n cluster.NodeStatus) bool { return n.Healthy && !isDamaged(n) }
+	isIntact := func(n cluster.NodeStatus) bool { return !n.Silent && !isDamaged(n) }
+	return save + cmp.Or(addrFlag(nodes, isHealthy), addrFlag(nodes, isIntact))
+}
 
 // checkBackups warns only about nodes that schedule backups. A node with damaged rows cannot save any,
 // so it only gets the advice of checkDamage.
@@ -32,7 +43,7 @@ func (l *List) checkBackups(f Facts) {
 				Name: backupsFail,
 				Message: n.ID + " has failed to write a scheduled backup, or to delete old ones, and retries within ten minutes: " +
 					"check its --backup-dir, and save one by hand meanwhile",
-				Command: saveCommand,
+				Command: saveCommand(f.Status.Nodes),
 				Node:    n.ID,
 			},
 			source: inMetrics,
@@ -73,7 +84,7 @@ func (l *List) checkBackupAge(f Facts) {
 		Name: backupOld,
 		Message: "a scheduled backup is overdue (" + strings.Join(findings, ", ") + "): " +
 			"read the log, check whether the --backup-dir hangs, and save one by hand meanwhile",
-		Command: saveCommand,
+		Command: saveCommand(f.Status.Nodes),
 	})
 }
 

@@ -42,7 +42,7 @@ func (l *List) checkDisks(f Facts) {
 // it stops.
 func (l *List) checkDamage(f Facts) {
 	for _, n := range f.Status.Nodes {
-		if n.Report == nil || n.Report.Damage == "" {
+		if !isDamaged(n) {
 			continue
 		}
 
@@ -54,11 +54,13 @@ func (l *List) checkDamage(f Facts) {
 		} else {
 			w.Message = fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read, and it may not start again: %s",
 				n.ID, damageAdvice(n, f.Status.Nodes))
-			w.Command = saveCommand
+			w.Command = saveCommand(f.Status.Nodes)
 		}
 		l.warnings = append(l.warnings, warning{Warning: w, source: inMetrics, cause: n.Report.Damage})
 	}
 }
+
+func isDamaged(n cluster.NodeStatus) bool { return n.Report != nil && n.Report.Damage != "" }
 
 // damageAdvice says how to repair a running node. A rejoin needs a majority without the node. One of
 // two voters has that only if it has left while it ran. A backup reads all rows, so it stops a node
@@ -85,7 +87,9 @@ func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string
 	case healthy < others:
 		return "save a backup, and keep it running until the other nodes are healthy"
 	case others == 1 && damaged.Role != cluster.RoleNonvoter:
-		return fmt.Sprintf("save a backup and run 'kgs cluster replace %s' through the other voter while both run; once it has exited, %s", damaged.ID, rejoin)
+		isOtherVoter := func(n cluster.NodeStatus) bool { return n.ID != damaged.ID && n.Role != cluster.RoleNonvoter }
+		return fmt.Sprintf("save a backup and run 'kgs cluster replace %s%s' through the other voter while both run; once it has exited, %s",
+			damaged.ID, addrFlag(nodes, isOtherVoter), rejoin)
 	}
 	return fmt.Sprintf("save a backup through another node, stop %s, %s", damaged.ID, rejoin)
 }

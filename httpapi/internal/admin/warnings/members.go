@@ -56,18 +56,32 @@ func (l *List) checkLeader(self string, status cluster.Status) {
 
 // statusCommand returns the command that asks these nodes for their status.
 func statusCommand(status cluster.Status, ids []string) string {
+	addrs := addrList(status.Nodes, func(n cluster.NodeStatus) bool { return slices.Contains(ids, n.ID) })
+	if addrs == "" {
+		return watchCommand
+	}
+	return shelltext.Join("kgs", "status", "--addr", addrs)
+}
+
+// addrFlag returns " --addr" with the addresses of the chosen nodes, or "" if none has an address.
+func addrFlag(nodes []cluster.NodeStatus, isChosen func(cluster.NodeStatus) bool) string {
+	addrs := addrList(nodes, isChosen)
+	if addrs == "" {
+		return ""
+	}
+	return " --addr " + shelltext.Word(addrs)
+}
+
+func addrList(nodes []cluster.NodeStatus, isChosen func(cluster.NodeStatus) bool) string {
 	var addrs []string
-	for _, n := range status.Nodes {
-		if n.HTTP != "" && slices.Contains(ids, n.ID) {
+	for _, n := range nodes {
+		if n.HTTP != "" && isChosen(n) {
 			addrs = append(addrs, n.HTTP)
 		}
 	}
-	if len(addrs) == 0 {
-		return watchCommand
-	}
 
 	slices.Sort(addrs)
-	return shelltext.Join("kgs", "status", "--addr", strings.Join(addrs, ","))
+	return strings.Join(addrs, ",")
 }
 
 // staysLeaderless reports whether there is no leader. It ignores a short election, in which a

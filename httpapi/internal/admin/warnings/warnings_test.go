@@ -217,7 +217,7 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 	}{
 		{"three voters", func(*world) {}, "through another node, stop n2, run 'kgs cluster rejoin"},
 		{"one is away", func(w *world) { silence(w.n3) }, "keep it running"},
-		{"two voters", func(w *world) { w.n3.Role = cluster.RoleNonvoter }, "'kgs cluster replace n2' through the other voter"},
+		{"two voters", func(w *world) { w.n3.Role = cluster.RoleNonvoter }, "'kgs cluster replace n2 --addr http://n1:8080' through the other voter"},
 		{"a node is joining", func(w *world) {
 			w.Status.Nodes = w.Status.Nodes[:2]
 			w.n1.Role = cluster.RoleNonvoter
@@ -244,6 +244,40 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 			}
 			check.Contains(t, messageFor(admin), c.want, "(000007.sst")
 			check.Equal(t, strings.Contains(messageFor(Viewer{}), "000007.sst"), false)
+		})
+	}
+}
+
+func TestAdvisedBackupsAvoidADamagedNode(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(*world)
+		want   string
+	}{
+		{"the others are healthy", func(*world) {}, " --addr http://n1:8080,http://n3:8080"},
+		{"one lags", func(w *world) { w.n1.Healthy = false }, " --addr http://n3:8080"},
+		{"two are damaged", func(w *world) { w.n3.Report.Damage = "too" }, " --addr http://n1:8080"},
+		{"none is healthy", func(w *world) {
+			w.n1.Healthy = false
+			silence(w.n3)
+		}, " --addr http://n1:8080"},
+		{"the only node", func(w *world) { w.Status.Nodes = w.Status.Nodes[1:2] }, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld()
+			w.n2.Report.Damage = "input/output error"
+			w.n2.Report.Process.BackupFailure = "refused"
+			w.n2.Healthy, w.n2.OnlyDamaged = false, true
+			schedule(w.n2, time.Hour, day)
+			c.change(w)
+
+			commands := map[string]string{}
+			for _, warning := range Find(w.Facts).For(admin) {
+				commands[warning.Name] = warning.Command
+			}
+			for _, name := range []string{diskDamaged, backupsFail, backupOld} {
+				check.Equal(t, commands[name], "kgs snapshot save manual.backup"+c.want)
+			}
 		})
 	}
 }

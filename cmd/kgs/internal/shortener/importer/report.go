@@ -20,10 +20,11 @@ import (
 
 // reporter prints the results of an import or a restore.
 type reporter struct {
-	words wording
-	links *bufio.Writer
-	json  bool
-	began time.Time
+	explain func(error) error // adds advice
+	words   wording
+	links   *bufio.Writer
+	json    bool
+	began   time.Time
 
 	mu    sync.Mutex // guards the output
 	notes io.Writer
@@ -56,6 +57,7 @@ func newReporter(s *remote.Session, size int64, words wording) *reporter {
 		links:       bufio.NewWriter(s.Out.W),
 		json:        s.Out.JSON,
 		notes:       s.Stderr,
+		explain:     s.Explain,
 		bar:         display.NewProgress(s.Stderr, size),
 		began:       time.Now(),
 	}
@@ -167,7 +169,7 @@ func (r *reporter) reportRetry(err error, timeout time.Duration) {
 	}
 	r.waits = true
 	r.bar.Clear()
-	fmt.Fprintf(r.notes, "no answer yet, retrying for %s: %s\n", timeout, display.OneLine(remote.Explain(err)))
+	fmt.Fprintf(r.notes, "no answer yet, retrying for %s: %s\n", timeout, display.OneLine(r.explain(err)))
 }
 
 func (r *reporter) reportBatch(b *batch) {
@@ -186,7 +188,7 @@ func (r *reporter) reportBatch(b *batch) {
 		if !isRetryable(b.err) {
 			r.advicePrefix = "once that is fixed, "
 		}
-		fmt.Fprintf(r.notes, "%s %s: %s\n", span, verdict, display.OneLine(remote.Explain(b.err)))
+		fmt.Fprintf(r.notes, "%s %s: %s\n", span, verdict, display.OneLine(r.explain(b.err)))
 		return
 	}
 
@@ -212,7 +214,7 @@ func (r *reporter) reportBatch(b *batch) {
 
 	for _, verdict := range []string{hasFailed, r.isUnknown()} {
 		if errs := unresolved[verdict]; len(errs) > 0 {
-			fmt.Fprintf(r.notes, "%d of the %s %s: %s\n", len(errs), span, verdict, display.OneLine(remote.Explain(errs[0])))
+			fmt.Fprintf(r.notes, "%d of the %s %s: %s\n", len(errs), span, verdict, display.OneLine(r.explain(errs[0])))
 		}
 	}
 	if r.failed+r.unknown == 0 {

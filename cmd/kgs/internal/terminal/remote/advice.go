@@ -48,11 +48,13 @@ func Reason(err error) string {
 	return netPrefixes.ReplaceAllString(display.OneLine(err), "")
 }
 
+const tokenSettings = "--token or KGS_TOKEN"
+
 // advice is what users can do about an error, by its error code.
 var advice = map[string]string{
-	"unauthorized":       "set a valid token with --token or KGS_TOKEN",
-	"forbidden":          "set a token that may do this with --token or KGS_TOKEN",
-	"not_owner":          "set a token of its owner, an editor or an admin with --token or KGS_TOKEN",
+	"unauthorized":       "set a valid token with " + tokenSettings,
+	"forbidden":          "set a token that may do this with " + tokenSettings,
+	"not_owner":          "set a token of its owner, an editor or an admin with " + tokenSettings,
 	"not_found":          "check --addr, or upgrade the node if it is older than this command",
 	"keyspace_not_found": "'kgs keyspace list --all' shows all key spaces",
 	"keyspace_retired":   "use another key space, or undo that with 'kgs keyspace update NAME --retired=false'",
@@ -78,10 +80,25 @@ func (f *Flags) explain(cmd *cobra.Command, err error) error {
 	switch {
 	case cmd.Context().Err() != nil: // advice would blame the cluster for the interruption
 		return err
-	case f.tokenFrom != "" && client.HasCode(err, "unauthorized"):
-		return fmt.Errorf("%w; set another one with %s", err, f.tokenFrom)
 	case client.HasCode(err, "no_leader"):
 		return f.explainNoLeader(cmd, err)
+	}
+	return explainToken(err, f.tokenFrom)
+}
+
+// Explain adds advice to an error that an action prints itself.
+func (s *Session) Explain(err error) error { return explainToken(err, s.tokenFrom) }
+
+// explainToken is Explain, but names the setting that the token came from, because that setting may
+// override the others.
+func explainToken(err error, tokenFrom string) error {
+	refusal, _ := errors.AsType[*client.Error](err)
+	switch {
+	case refusal == nil, tokenFrom == "":
+	case refusal.Code == "unauthorized":
+		return fmt.Errorf("%w; set another one with %s", err, tokenFrom)
+	case strings.HasSuffix(advice[refusal.Code], tokenSettings):
+		return fmt.Errorf("%w; %s%s", err, strings.TrimSuffix(advice[refusal.Code], tokenSettings), tokenFrom)
 	}
 	return Explain(err)
 }

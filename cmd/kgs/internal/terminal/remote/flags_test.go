@@ -171,6 +171,16 @@ func TestRefusalsNameTheToken(t *testing.T) {
 	}
 }
 
+// --token-file overrides KGS_TOKEN, so advice to set that would not help.
+func TestRefusalsNameTheSettingOfTheToken(t *testing.T) {
+	file := clitest.WriteFile(t, "secret")
+	for _, code := range []string{"forbidden", "not_owner"} {
+		url := clitest.API(t, map[string]http.HandlerFunc{"POST /v1/keys": clitest.Answer(403, `{"code":"`+code+`","title":"T"}`)})
+		got := kgs.Run(t, "", "take", "--addr", url, "--token-file", file)
+		clitest.CheckOneLine(t, got.Stderr, code, " with --token-file")
+	}
+}
+
 func TestCommaInAPasswordIsHidden(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(200, `{"keyspaces":[]}`)})
 	host := strings.TrimPrefix(url, "http://")

@@ -1,15 +1,18 @@
 package remote
 
 import (
+	"context"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
@@ -19,13 +22,23 @@ import (
 type Connection struct {
 	root  *cobra.Command
 	flags []givenFlag
+
+	// lacksAdminRole asks a node about the token of --token-file, at most once.
+	lacksAdminRole func() bool
 }
 
 type givenFlag struct{ name, value string }
 
 // connection returns the Connection of a command whose flags open has read.
-func (f *Flags) connection(cmd *cobra.Command) Connection {
+func (f *Flags) connection(cmd *cobra.Command, api *client.Client) Connection {
 	c := Connection{root: cmd.Root()}
+	c.lacksAdminRole = sync.OnceValue(func() bool {
+		ctx, cancel := context.WithTimeout(cmd.Context(), ProbeTimeout)
+		defer cancel()
+
+		self, err := api.Self(ctx, client.WithLocalRead())
+		return err == nil && self.Role != "admin"
+	})
 
 	if cmd.Flags().Changed("addr") {
 		addrs := make([]string, len(f.Addrs))
@@ -52,7 +65,22 @@ func canReadAgain(path string) bool {
 // endOfFlags matches what ends the flags of a command line: "--", a redirection, or its end.
 var endOfFlags = regexp.MustCompile(` -- | [<>]|$`)
 
-// Command adds the flags that a command line lacks, if it is one of kgs that calls a cluster.
+// adminCommands are the starts of the command lines that only an admin can run. Others can export links,
+// but a rescue with their token would lose the passwords.
+var adminCommands = []string{
+	"cluster clock --set", "cluster drill", "cluster init", "cluster join", "cluster readmit", "cluster remove",
+	"cluster replace", "cluster retention --set", "cluster transfer-leader", "codes list", "codes update",
+	"domains add", "domains delete", "domains retry", "domains update", "keys exclude",
+	"keyspace confirm", "keyspace create", "keyspace update", "links export", "links restore",
+	"snapshot", "token", "webhooks",
+}
+
+func needsAdmin(line string) bool {
+	return slices.ContainsFunc(adminCommands, func(start string) bool { return strings.HasPrefix(line, "kgs "+start) })
+}
+
+// Command adds the flags that a command line lacks, if it is one of kgs that calls a cluster. It leaves
+// out a token that cannot run the command, such as a monitor's, which would override the admin's own.
 func (c Connection) Command(line string) string {
 	if cmd, _ := c.find(line); cmd == nil {
 		return line
@@ -62,9 +90,13 @@ func (c Connection) Command(line string) string {
 	command := line[:end]
 	words := strings.Fields(command)
 	for _, flag := range c.flags {
-		if !slices.Contains(words, flag.name) {
-			command += " " + flag.name + " " + shelltext.Word(flag.value)
+		if slices.Contains(words, flag.name) {
+			continue
 		}
+		if flag.name == "--token-file" && needsAdmin(line) && c.lacksAdminRole() {
+			continue
+		}
+		command += " " + flag.name + " " + shelltext.Word(flag.value)
 	}
 	return command + line[end:]
 }

@@ -17,9 +17,11 @@ func connectionOf(t *testing.T, flags ...string) Connection {
 	remove, rejoin := &cobra.Command{Use: "remove"}, &cobra.Command{Use: "rejoin"}
 	rejoin.Flags().String("data-dir", "", "")
 	group := f.Register(&cobra.Command{Use: "cluster"})
-	group.AddCommand(remove, rejoin)
+	group.AddCommand(remove, rejoin, &cobra.Command{Use: "clock"})
 	root := &cobra.Command{Use: "kgs"}
-	root.AddCommand(group, &cobra.Command{Use: "help"})
+	links := new(Flags).Register(&cobra.Command{Use: "links"})
+	links.AddCommand(&cobra.Command{Use: "export"})
+	root.AddCommand(group, links, &cobra.Command{Use: "help"})
 	remove.SetIn(strings.NewReader("secret"))
 	remove.SetContext(t.Context())
 
@@ -27,6 +29,8 @@ func connectionOf(t *testing.T, flags ...string) Connection {
 	s, err := f.open(remove)
 	check.NoError(t, err)
 	s.Close()
+
+	s.Connection.lacksAdminRole = func() bool { return false } // there is no node to ask
 	return s.Connection
 }
 
@@ -51,6 +55,18 @@ func TestConnectionRepeatsFlagsButNoSecret(t *testing.T) {
 			check.Equal(t, connectionOf(t, given...).Command("kgs cluster remove n1"), "kgs cluster remove n1"+want)
 		}
 	}
+}
+
+func TestConnectionRepeatsOnlyATokenThatCanRunTheCommand(t *testing.T) {
+	t.Chdir(t.TempDir())
+	check.NoError(t, os.WriteFile("monitor", []byte("secret"), 0o600))
+	c := connectionOf(t, "--addr", "a:1", "--token-file", "monitor")
+	c.lacksAdminRole = func() bool { return true }
+
+	check.Equal(t, c.Command("kgs cluster remove n1"), "kgs cluster remove n1 --addr http://a:1")
+	check.Equal(t, c.Command("kgs cluster clock --set"), "kgs cluster clock --set --addr http://a:1")
+	check.Equal(t, c.Command("kgs links export >links.jsonl"), "kgs links export --addr http://a:1 >links.jsonl")
+	check.Equal(t, c.Command("kgs cluster clock"), "kgs cluster clock --addr http://a:1 --token-file monitor")
 }
 
 func TestConnectionCompletesCommandsInText(t *testing.T) {
