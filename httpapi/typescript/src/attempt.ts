@@ -81,11 +81,26 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }
 
-const handshakeFailed = /^UND_ERR_CONNECT_TIMEOUT$|^CERT_|_CERT(_|$)|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
+const unverified = /^CERT_|_CERT(_|$)|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
+const unknownAuthority = /SELF_SIGNED|ISSUER|SIGNATURE/;
+
+function codeOf(error: unknown): string {
+  return String((error as NodeJS.ErrnoException | undefined)?.code);
+}
+
+/** Reports whether the error is that of a certificate which has failed verification. */
+export function isUnverified(error: unknown): boolean {
+  return unverified.test(codeOf(error));
+}
+
+/** Reports whether a certificate has failed because this process does not trust its CA. */
+export function lacksAuthority(error: unknown): boolean {
+  return isUnverified(error) && unknownAuthority.test(codeOf(error));
+}
 
 /** Reports whether the error proves that there was no connection. fetch does not tell in any other way. */
 function neverConnected(error: unknown): boolean {
-  const { errors, syscall, code = "" } = error as NodeJS.ErrnoException & Partial<AggregateError>;
+  const { errors, syscall, code } = error as NodeJS.ErrnoException & Partial<AggregateError>;
   if (Array.isArray(errors)) return errors.every(neverConnected); // one for each address of a name
-  return syscall === "connect" || syscall === "getaddrinfo" || handshakeFailed.test(code);
+  return syscall === "connect" || syscall === "getaddrinfo" || code === "UND_ERR_CONNECT_TIMEOUT" || isUnverified(error);
 }

@@ -54,6 +54,7 @@ func TestConformance(t *testing.T) {
 				s.keyspaces(&cases, front)
 				s.origins(&cases, front)
 				s.messages(&cases, front)
+				s.setup(&cases)
 				s.oneAddress(&cases, front)
 				s.waitingCalls(&cases, front)
 				s.faults(&cases, front)

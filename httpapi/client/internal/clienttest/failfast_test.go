@@ -81,8 +81,31 @@ func TestFailFast(t *testing.T) {
 	}
 }
 
+// Behind a load balancer, one node may have a wrong certificate while the others work.
+func TestOneAddressOutlastsAWrongCertificate(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var failures atomic.Int32
+		balancer := roundTripper(func(*http.Request) (*http.Response, error) {
+			if failures.Add(-1) >= 0 {
+				return nil, &tls.CertificateVerificationError{Err: errors.New("unknown authority")}
+			}
+			return &http.Response{StatusCode: 200, Header: http.Header{"X-Kgs-Node": {"n1"}}, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+		})
+		c := check.Must(client.New(client.Config{Addrs: []string{"https://a"}, HTTPClient: &http.Client{Transport: balancer}}))
+		getAfter := func(count int32) error {
+			failures.Store(count)
+			_, err := c.GetLink(t.Context(), "abc")
+			return err
+		}
+
+		check.ErrorIs(t, getAfter(4), client.ErrUnreachable)
+		check.NoError(t, getAfter(3))
+		check.NoError(t, getAfter(6)) // the address has answered
+	})
+}
+
 func TestTokenOfSeveralLines(t *testing.T) {
-	if _, err := client.New(client.Config{Addrs: []string{"http://a"}, Token: "a\r\n"}); err == nil || !strings.Contains(err.Error(), "line break") {
+	if _, err := client.New(client.Config{Addrs: []string{"http://a"}, Token: "a\r\nb"}); err == nil || !strings.Contains(err.Error(), "line break") {
 		t.Errorf(`got %v, want an error with "line break"`, err)
 	}
 }
