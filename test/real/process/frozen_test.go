@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -95,18 +97,34 @@ func openThroughARecovery(t *testing.T, c thawedCluster) {
 	c.acceptLostRedemptions(api)
 	c.checkReads(api)
 	c.checkWrites(api)
+	c.checkResume(api)
 }
 
 // A backup brings no tokens and no receipts into another cluster.
 func openFromTheBackup(t *testing.T, c thawedCluster) {
 	api := plainAPI{t: t, url: proc.Start(t, 1).Nodes[0].URL}
-	kgs(t, "snapshot", "restore", filepath.Join(c.dir, backupFile), "--floor", "auto", "--yes", "--addr", api.url)
+	kgs(t, "snapshot", "restore", filepath.Join(c.dir, backupFile), "--yes", "--addr", api.url)
 
 	c.acceptLostRedemptions(api)
 	c.BeforeBackup.check(api)
-	c.AfterBackup.checkKeys(api) // the floor has burned them
+	c.AfterBackup.checkKeys(api) // the margin has burned them
 	c.checkNewKeys(api, "default", largeSpace)
 	c.checkRedeeming(api)
+	c.checkResume(api)
+}
+
+// checkResume checks that a disaster has suspended the small key space, and resumes it with the keys in use.
+func (m manifest) checkResume(api plainAPI) {
+	_, refusal := api.ask("POST /v1/keys", fmt.Sprintf(`{"keyspace": %q}`, smallSpace))
+	check.Equal(api.t, decodeAnswer[struct{ Code string }](refusal).Code, "keyspace_suspended")
+
+	inUse := slices.Concat(m.BeforeBackup.Issued[smallSpace], m.AfterBackup.Issued[smallSpace])
+	file := filepath.Join(api.t.TempDir(), "in-use.txt")
+	check.NoError(api.t, os.WriteFile(file, []byte(strings.Join(inUse, "\n")), 0o600))
+
+	admin := environment{"KGS_ADDR=" + api.url, "KGS_TOKEN=" + api.token}
+	admin.kgs(api.t, "keys", "exclude", file, "--keyspace", smallSpace, "--resume")
+	m.checkNewKeys(api, smallSpace)
 }
 
 func (m manifest) acceptLostRedemptions(api plainAPI) {

@@ -58,7 +58,7 @@ refused not_initialized kgs keys take --keyspace orders --token-file shop.token 
 refused not_initialized kgs keys take --timeout 5s
 refused KgsNotInitialized kgs status --check --timeout 1m
 
-kgs snapshot restore first.backup --floor auto --yes --timeout 1m
+kgs snapshot restore first.backup --yes --timeout 1m
 if kgs keyspace list --token-file monitor.token --timeout 1m; then exit 1; fi
 ./setup.sh
 kgs keys take --keyspace orders --token-file shop.token --timeout 1m >new.key

@@ -29,7 +29,7 @@ func TestVMKnowsTheFirstStart(t *testing.T) {
 // These commands get through a total loss, from the backup before it to the restore.
 const (
 	saveBeforeLoss   = "rm -f lost.backup; kgs snapshot save lost.backup --timeout 5m"
-	restoreAfterLoss = "kgs snapshot restore lost.backup --floor auto --yes --timeout 5m"
+	restoreAfterLoss = "kgs snapshot restore lost.backup --yes --timeout 5m"
 )
 
 // callsAfterLoss must fail until the restore.
