@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // drain reads a file, and returns its rows, the bytes that this has allocated, and the error that ended it early.
@@ -90,8 +92,8 @@ func TestDepthIsBounded(t *testing.T) {
 		return string(file)
 	}
 	for name, c := range map[string]struct{ file, refusal string }{
-		"the most lists":  {nest("[", maxDepth-1, "]"), ""},
-		"one more":        {nest("[", maxDepth, "]"), "line 1: the JSON is nested more than 32 levels"},
+		"the most lists":  {nest("[", rowfile.MaxDepth-1, "]"), ""},
+		"one more":        {nest("[", rowfile.MaxDepth, "]"), "line 1: the JSON is nested more than 32 levels"},
 		"open lists":      {strings.Repeat("[", 1<<20), "nested more than"},
 		"objects":         {nest(`{"data":`, 5000, "}"), "nested more than"},
 		"rules in rules":  {nest(`{"rules":`, 3000, "}"), "nested more than"},

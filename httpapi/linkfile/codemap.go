@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // codeMap is a JSON object whose names are short codes, as in {"jobs": "https://example.com/jobs"}.
 // A value is a URL, or an object with the other fields of the link.
 type codeMap struct {
+	name         string // in the object around it
 	members      []member
 	links        int      // members that look like links
 	outside      []string // the members of the objects around it
@@ -31,148 +33,92 @@ const maxWrappers = 3
 // findCodeMap returns the codeMap that a valid JSON object is or contains, or nil. The object
 // starts in line, and is within depth others.
 func (m *mapping) findCodeMap(text []byte, line, depth int) (*codeMap, error) {
-	s := m.newMapSearch(text, line, depth)
-	for i, member := range s.own.members {
+	own := &codeMap{members: membersOf(text, line)}
+	var names []string
+	onlyURLs := true
+	for _, member := range own.members {
 		// A page of results has URLs of its own, which lead to other pages.
 		if holdsList(member) || numberedLink().MatchString(member.name) {
 			return nil, nil
 		}
+		names = append(names, member.name)
+		onlyURLs = onlyURLs && member.isURL()
+	}
 
+	asRow, isRow := m.columnsOf(names, m.Format, false)
+	var inner []*codeMap
+	wrapsLink := false // as in {"data": {"url": ...}}
+	for i, member := range own.members {
 		if member.value[0] == '{' && depth < maxWrappers {
 			found, err := m.findCodeMap(member.value, member.line, depth+1)
-			if err != nil && !s.isRow {
+			if err != nil && !isRow {
 				return nil, err
 			}
 			if found != nil {
-				s.addInner(member.name, found)
+				found.name = member.name
+				found.surroundings.add(surroundingsOfName(member.name))
+				inner = append(inner, found)
 				continue
 			}
 		}
 
-		s.countLink(i, member)
-	}
-
-	return s.choose()
-}
-
-// mapSearch is what findCodeMap has learned about the members of one object.
-type mapSearch struct {
-	line, depth int
-
-	own      *codeMap // the object, read as a codeMap
-	names    []string
-	asRow    *columns // the object, read as one link
-	isRow    bool     // a member is named like the URL of a link
-	onlyURLs bool     // every value is a string with a URL
-
-	inner      []*codeMap // those that members are or contain
-	innerNames []string
-	wrapsLink  bool // as in {"data": {"url": ...}}
-}
-
-func (m *mapping) newMapSearch(text []byte, line, depth int) *mapSearch {
-	s := &mapSearch{
-		line:     line,
-		depth:    depth,
-		own:      &codeMap{members: membersOf(text, line)},
-		onlyURLs: true,
-	}
-	for _, member := range s.own.members {
-		s.names = append(s.names, member.name)
-		s.onlyURLs = s.onlyURLs && member.value[0] == '"' && hasTarget(member.value)
-	}
-
-	s.asRow, s.isRow = m.columnsOf(s.names, m.Format, false)
-	return s
-}
-
-func (s *mapSearch) addInner(name string, found *codeMap) {
-	found.surroundings.add(surroundingsOfName(name))
-	s.inner = append(s.inner, found)
-	s.innerNames = append(s.innerNames, name)
-}
-
-// countLink counts the member with index i if it looks like a short code with its link.
-func (s *mapSearch) countLink(i int, m member) {
-	// The object of one link has further URLs too, under names that say what they are.
-	isProperty := s.asRow.fields[i] != "" || s.asRow.about[i].ignored ||
-		len(s.names) <= maxListed && asides().MatchString(wordsOf(m.name))
-	mayBeCode := !isProperty || s.onlyURLs && !s.isRow
-	if !mayBeCode || !hasTarget(m.value) {
-		return
-	}
-
-	s.own.links++
-	s.wrapsLink = s.wrapsLink || m.value[0] == '{' && isInside(m.name)
-}
-
-// choose returns the object itself, the one codeMap within it, or nil.
-func (s *mapSearch) choose() (*codeMap, error) {
-	own, inner := s.own, s.inner
-	if s.isRow && s.asRow.hasText(own.members) {
-		// The object is one link, unless "link" or "url" is just one of many codes.
-		if own.links > 2 && own.links*2 > len(s.names) {
-			return own, nil
+		if (onlyURLs && !isRow || !asRow.isProperty(i)) && hasTarget(member.value) {
+			own.links++
+			wrapsLink = wrapsLink || member.value[0] == '{' && isInside(member.name)
 		}
-		return nil, nil
 	}
 
-	if len(inner) == 1 && inner[0].links > own.links && !s.wrapsLink {
-		others := slices.DeleteFunc(s.names, func(name string) bool { return name == s.innerNames[0] })
+	isMap := own.links > 2 || own.links == 2 && !wrapsLink || own.links == 1 && len(names) == 1 && depth == 0 && onlyURLs
+	switch {
+	case isRow && own.members[asRow.column(fieldURL)].value[0] == '"':
+		isMap = own.links > 2 && own.links*2 > len(names) // "link" or "url" is just one of many codes
+	case len(inner) == 1 && inner[0].links > own.links && !wrapsLink:
+		others := slices.DeleteFunc(names, func(name string) bool { return name == inner[0].name })
 		inner[0].outside = append(inner[0].outside, others...)
 		return inner[0], nil
-	}
-	if len(inner) > 1 && len(inner) >= own.links {
-		return nil, s.severalMapsError()
+	case len(inner) > 1 && len(inner) >= own.links:
+		return nil, atLine(line, severalMapsError(inner))
 	}
 
-	hasSeveral := own.links > 2 || own.links == 2 && !s.wrapsLink
-	isSingle := own.links == 1 && len(s.names) == 1 && s.depth == 0 && own.members[0].value[0] == '"'
-	if hasSeveral || isSingle {
-		return own, nil
+	if !isMap {
+		return nil, nil
 	}
-	return nil, nil
+	return own, nil
+}
+
+// isProperty reports whether a name says what its value is. The object of one link has further URLs too, but
+// under such names.
+func (c *columns) isProperty(column int) bool {
+	return c.fields[column] != "" || c.about[column].ignored ||
+		len(c.names) <= maxListed && asides().MatchString(wordsOf(c.names[column]))
 }
 
 // severalMapsError refuses an object whose members each have several URLs. Those may be groups of
 // links. But if they share a name, as in {"menu": {"main": ..., "spare": ...}, "jobs": {"main": ...,
 // "spare": ...}}, each is more likely one link.
-func (s *mapSearch) severalMapsError() error {
-	const split = "join them, or save each in a file of its own"
-
-	shared := s.sharedURLNames()
-	if len(shared) == 0 {
-		return fmt.Errorf("line %d: the file has several objects of short codes and URLs (%s): %s", s.line, joinNames(s.innerNames), split)
-	}
-
-	advice := urlAdvice(shared[:min(len(shared), maxListed)])
-	advice[0].When = "if each is one link"
-	return advise(fmt.Errorf("line %d: the objects (%s) each have several URLs: if they are groups of links, %s", s.line, joinNames(s.innerNames), split), advice...)
-}
-
-// sharedURLNames returns the names under which every inner codeMap has a URL.
-func (s *mapSearch) sharedURLNames() (names []string) {
-	mapsWith := map[string]int{} // by name
-	for _, inner := range s.inner {
-		for _, m := range inner.members {
-			if m.value[0] == '"' && hasTarget(m.value) {
+func severalMapsError(maps []*codeMap) error {
+	var names []string
+	var advice []Advice
+	mapsWith := map[string]int{} // by the name of a URL
+	for _, one := range maps {
+		names = append(names, one.name)
+		for _, m := range one.members {
+			if m.isURL() {
 				mapsWith[m.name]++
+			}
+			if mapsWith[m.name] == len(maps) && len(advice) < maxListed {
+				advice = append(advice, mapAdvice(m.name, fieldURL))
 			}
 		}
 	}
 
-	for _, m := range s.inner[0].members {
-		if mapsWith[m.name] >= len(s.inner) {
-			names = append(names, m.name)
-		}
+	if advice != nil {
+		advice[0].When = "if each is one link"
 	}
-	return names
+	return advise(fmt.Errorf("the file has several objects of short codes and URLs (%s): join them, or save each in a file of its own", joinNames(names)), advice...)
 }
 
-// hasText reports whether the member that is named like a URL is a string.
-func (c *columns) hasText(members []member) bool {
-	return members[c.column(fieldURL)].value[0] == '"'
-}
+func (m member) isURL() bool { return m.value[0] == '"' && hasTarget(m.value) }
 
 // membersOf returns the members of a valid JSON object that starts in line.
 func membersOf(text []byte, line int) (members []member) {
@@ -216,16 +162,14 @@ func holdsList(m member) bool {
 	return false
 }
 
-// readCodeMap looks at the start of a document. If the file is one object with a codeMap, it
-// consumes that, and leaves the members to nextMember.
-func (d *document) readCodeMap() error {
-	text, line, depth := d.in.NextObject()
-	if text == nil || depth > maxDepth || !d.in.EndsAfter(text) || !json.Valid(text) {
+// readCodeMap looks at the first value of a file. If that is the only one, and has a codeMap, it
+// consumes the value, and leaves the members to nextMember.
+func (d *document) readCodeMap(v rowfile.Value) error {
+	if v.Text == nil || !d.in.EndsAfter(v) || !json.Valid(v.Text) {
 		return nil
 	}
 
-	m := d.objects.m
-	found, err := m.findCodeMap(text, line, 0)
+	found, err := d.m.findCodeMap(v.Text, v.Line, 0)
 	if found == nil {
 		return err
 	}
@@ -233,29 +177,20 @@ func (d *document) readCodeMap() error {
 	d.members = found.members
 	d.top().surroundings = found.surroundings
 	d.addOutside(found.outside...)
-	m.note("the names in the JSON object are read as short codes")
-	return d.skip()
+	d.m.note("the names in the JSON object are read as short codes")
+	return d.in.Skip()
 }
 
 // nextMember returns the next member of a codeMap as a row. Its source is an ordinary object of a
 // link, so that a file of rejected rows needs no other form.
-func (d *document) nextMember() Row {
+func (d *document) nextMember() record {
 	next := d.members[0]
 	d.members = d.members[1:]
 	d.rows++
 
-	row := Row{Line: next.line, Source: d.objects.sourceOf(next)}
-	o, err := d.objects.read(row.Source)
-	if err != nil {
-		row.Fault = err
-		return row
-	}
-
-	d.objects.convert(o, &row)
-	if row.Fault == nil {
-		d.top().surroundings.check(d.objects.m, &row)
-	}
-	return row
+	r := record{line: next.line, source: d.sourceOf(next), around: d.top().surroundings}
+	r.object, r.fault = d.read(r.source)
+	return r
 }
 
 // sourceOf returns a member of a codeMap as the object of a link.

@@ -2,7 +2,6 @@ package linkfile
 
 import (
 	"fmt"
-	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -58,10 +57,10 @@ func (d *draft) timeIn(column int, cell string) (time.Time, error) {
 	}
 
 	t := d.m.tallyOf(d.c, column)
-	if !t.hasLookedAhead && d.m.cellsAhead != nil {
+	if !t.hasLookedAhead {
 		t.hasLookedAhead = true
-		for later := range d.m.cellsAhead(column) {
-			_, order := splitDate(strings.Trim(later, spaces))
+		for later := range d.ahead() {
+			_, order := splitDate(later.cell(later.cells, d.c.fields[column]))
 			t.dates |= order
 		}
 	}
@@ -79,19 +78,4 @@ func (d *draft) timeIn(column int, cell string) (time.Time, error) {
 
 	text := strings.TrimSpace(fmt.Sprint(parts[3], "-", month, "-", day, " ", parts[4], strings.ToUpper(parts[5])))
 	return timeOf(text)
-}
-
-// cellsAhead returns the cells of a column in the rows that follow, up to maxHeld bytes of rows.
-func (t *tableRows) cellsAhead(column int) iter.Seq[string] {
-	if t.reasons {
-		column++
-	}
-
-	return func(yield func(string) bool) {
-		for cells := range t.Ahead(maxHeld) {
-			if column < len(cells) && !yield(cells[column]) {
-				return
-			}
-		}
-	}
 }

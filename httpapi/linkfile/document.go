@@ -13,20 +13,18 @@ import (
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
 	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
-	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // document reads rows from JSON documents, one after the other: the objects with a URL, at any
 // depth, and the URLs of a plain list. It looks at each object as a whole. A row is converted
 // with all that it contains; any other object is entered, and its lists are streamed.
 type document struct {
-	objects *objects
-	in      *jsonscan.Window
-	d       *json.Decoder
-	open    []level // the file, and the lists and objects around the current token
-	ready   []Row   // to return first
-	begun   bool
+	*objects
+	in      *rowfile.JSON
+	open    []level  // the file, and the lists and objects around the next value
+	ready   []record // to return first
 	members []member // those left of a codeMap
+	begun   bool
 
 	rows       int
 	advice     error // for a file without rows
@@ -34,15 +32,13 @@ type document struct {
 	pages      pages
 }
 
-// The bounds of a document. Exports have a few levels, and rows of a few kilobytes.
+// The bounds of a document. Exports have rows of a few kilobytes.
 const (
-	maxDepth   = 32
 	maxHeld    = jsonscan.MaxHeld
 	maxWaiting = 100 // objects without a URL before the first row of a list
 )
 
 var (
-	errDeep     = fmt.Errorf("the JSON is nested more than %d levels deep: want a list of objects, one for each link", maxDepth)
 	errLarge    = jsonscan.ErrLarge
 	errNoMember = errors.New("no object has a target URL: add a member url, which starts with http:// or https://")
 	errWaiting  = advise(fmt.Errorf("more than %d objects before this one have no URL: remove them", maxWaiting), mapAdvice("", fieldURL))
@@ -52,20 +48,19 @@ var (
 type level struct {
 	isObject     bool
 	path         string // of member names
-	member       string // the name whose value follows, or ""
 	listed       bool   // an object in a list
 	paging       bool   // its members may describe a page of results
 	surroundings surroundings
 
 	// An object that could have been a row turns out to be one without a URL, unless it
 	// contains rows.
-	unread     *Row
+	unread     *record
 	rowsBefore int
 	outside    []string // its members that belong to no row, also nested ones
 
 	// Such an object is refused if its list has rows. Otherwise the list is about something else.
 	hasRows bool
-	waiting []Row
+	waiting []record
 }
 
 // inside are members that contain rows, whatever other members their object has.
@@ -92,95 +87,105 @@ func (m *mapping) openJSON(l *rowfile.Lines, start []byte) source {
 		}
 	}
 
-	d := &document{objects: s, in: jsonscan.NewWindow(l.Text, l.Number+1), open: []level{{paging: true}}}
-	d.d = json.NewDecoder(d.in)
-	d.d.UseNumber()
-	return d
+	return &document{objects: s, in: rowfile.NewJSON(l), open: []level{{paging: true}}}
 }
 
-func (d *document) next() (row Row, err error) {
-	if !d.begun {
-		d.begun = true
-		if err := d.readCodeMap(); err != nil {
-			return row, err
+func (d *document) next() record {
+	for len(d.ready) == 0 {
+		if len(d.members) > 0 {
+			return d.nextMember()
 		}
-	}
-	if len(d.members) > 0 {
-		return d.nextMember(), nil
+
+		if err := d.step(); err == io.EOF {
+			return record{err: d.end()}
+		} else if err != nil {
+			return record{err: err}
+		}
 	}
 
-	for len(d.ready) == 0 {
-		if err := d.step(); err == io.EOF && len(d.open) == 1 {
-			return row, d.end()
-		} else if err != nil {
-			return row, d.fault(err)
-		}
-	}
-	row, d.ready = d.ready[0], d.ready[1:]
-	return row, nil
+	r := d.ready[0]
+	d.ready = d.ready[1:]
+	return r
 }
 
 func (d *document) top() *level { return &d.open[len(d.open)-1] }
 
-// step reads a row or a token.
+// step reads the next value.
 func (d *document) step() error {
-	d.in.Advance(d.d.InputOffset())
-	top := d.top()
-	if top.isObject && top.member == "" {
-		return d.token(nil)
-	}
-
-	if top.isObject && !isInside(top.member) {
-		if !top.listed {
-			return d.token(nil)
-		}
-		d.addOutside(join(top.path, top.member))
-		return d.skip()
-	}
-
-	text, line, depth := d.in.NextObject()
-	if len(d.open)-1+depth > maxDepth {
-		return errDeep
-	}
-	if line == 0 {
-		return d.token(nil)
-	}
-
-	row := Row{Line: line, Fault: errLarge}
-	unread, said := &row, surroundings{}
-	var source bytes.Buffer
-	if text != nil && json.Compact(&source, text) == nil {
-		o, err := d.objects.read(source.Bytes())
-		row.Source, row.Fault = source.Bytes(), err
-		switch {
-		case err != nil:
-		case isPager(o), o.rejected && len(o.names) == 0: // or the reason for the next line
-			return d.skip()
-		case d.isRow(o, row.Source):
-			return d.add(o, row)
-		case hasList(o):
-			unread = nil
-		default:
-			row.Fault = d.objects.noURLError(o)
-		}
-
-		if err == nil {
-			said = d.objects.m.surroundingsOf(o)
-		}
-	}
-
-	if err := d.token(unread); err != nil {
+	v, err := d.in.Next()
+	if err != nil {
 		return err
 	}
 
-	d.top().surroundings.add(said)
+	if !d.begun {
+		d.begun = true
+		if err := d.readCodeMap(v); err != nil || d.members != nil {
+			return err
+		}
+	}
+
+	top := d.top()
+	if top.isObject {
+		v.Name = cmp.Or(clip(v.Name), `""`)
+	}
+	path := join(top.path, v.Name)
+	mayBeRow := !top.isObject || isInside(v.Name)
+
+	switch {
+	case v.Kind == rowfile.End:
+		return d.leave()
+	case top.listed && !mayBeRow:
+		d.addOutside(path)
+		return d.in.Skip()
+	case v.Kind == rowfile.Object && mayBeRow:
+		return d.readObject(v)
+	case v.Kind == rowfile.Object, v.Kind == rowfile.List:
+		d.enter(v, nil)
+	case v.Kind == rowfile.String && len(d.open) == 2 && !top.isObject:
+		source := bytes.TrimSpace(jsonLine(map[string]string{fieldURL: v.Cell}))
+		d.emit(record{line: v.Line, source: source, object: object{cells: []string{v.Cell}}})
+	case v.Kind != rowfile.Null:
+		d.addOutside(path)
+		if top.paging {
+			d.pages.add(path, v.Cell)
+		}
+	}
 	return nil
 }
 
-// skip consumes a whole value.
-func (d *document) skip() error {
-	d.top().member = ""
-	return d.d.Decode(new(json.RawMessage))
+func (d *document) emit(rows ...record) {
+	d.ready = append(d.ready, rows...)
+	d.rows += len(rows)
+}
+
+// readObject takes an object as a row, or enters it.
+func (d *document) readObject(v rowfile.Value) error {
+	var source bytes.Buffer
+	if v.Text == nil || json.Compact(&source, v.Text) != nil { // the walk through it finds what is invalid
+		d.enter(v, &record{line: v.Line, fault: errLarge})
+		return nil
+	}
+
+	o, err := d.read(source.Bytes())
+	r := record{line: v.Line, source: source.Bytes(), fault: err}
+	switch {
+	case err != nil:
+		d.enter(v, new(r))
+		return nil
+	case isPager(o), o.rejected && len(o.names) == 0: // or the reason for the next line
+		return d.in.Skip()
+	case d.isRow(o, r.source):
+		r.object = o
+		return d.add(r)
+	case hasList(o):
+		d.enter(v, nil)
+	default:
+		r.fault = d.noURLError(o)
+		d.enter(v, new(r))
+	}
+
+	d.top().surroundings.add(d.m.surroundingsOf(o))
+	return nil
 }
 
 // hasList reports whether an object has a list for rows, which may be empty.
@@ -222,7 +227,7 @@ func (d *document) holdsRows(text []byte) bool {
 				return true
 			}
 		case value[0] == '{':
-			if o, err := d.objects.read(value); err == nil && o.hasURL() || d.holdsRows(value) {
+			if o, err := d.read(value); err == nil && o.hasURL() || d.holdsRows(value) {
 				return true
 			}
 		}
@@ -231,57 +236,20 @@ func (d *document) holdsRows(text []byte) bool {
 }
 
 // add consumes an object that is a row.
-func (d *document) add(o object, row Row) error {
-	if err := d.skip(); err != nil {
+func (d *document) add(r record) error {
+	if err := d.in.Skip(); err != nil {
 		return err
 	}
 
 	top := d.top()
 	if len(top.waiting) > maxWaiting {
-		return errWaiting
+		return atLine(d.in.Line(), errWaiting)
 	}
 
-	d.rows += len(top.waiting) + 1
-	d.objects.convert(o, &row)
-	if row.Fault == nil {
-		top.surroundings.check(d.objects.m, &row)
-	}
-
-	d.ready = append(append(d.ready, top.waiting...), row)
+	r.around = top.surroundings
+	d.emit(top.waiting...)
+	d.emit(r)
 	top.hasRows, top.waiting = true, nil
-	return nil
-}
-
-// token reads the next token. unread is for the start of an object that could have been a row.
-func (d *document) token(unread *Row) error {
-	top := d.top()
-	isName := top.isObject && top.member == ""
-	token, err := d.d.Token()
-	if err != nil {
-		return err
-	}
-
-	switch text, isText := token.(string); {
-	case token == json.Delim(']') || token == json.Delim('}'):
-		return d.leave()
-	case isName:
-		top.member = cmp.Or(clip(text), `""`)
-		return nil
-	case token == json.Delim('[') || token == json.Delim('{'):
-		return d.enter(token == json.Delim('{'), unread)
-	case isText && len(d.open) == 2 && !top.isObject:
-		row := Row{Line: d.in.Advance(d.d.InputOffset()), Source: bytes.TrimSpace(jsonLine(map[string]string{fieldURL: text}))}
-		row.Link.URL, row.Fault = text, checkTarget(text)
-		d.ready, d.rows = append(d.ready, row), d.rows+1
-	case token != nil:
-		path := join(top.path, top.member)
-		d.addOutside(path)
-		if top.paging {
-			d.pages.add(path, fmt.Sprint(token))
-		}
-	}
-
-	top.member = ""
 	return nil
 }
 
@@ -292,25 +260,19 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
-func (d *document) enter(isObject bool, unread *Row) error {
-	if len(d.open) > maxDepth {
-		return errDeep
-	}
-
-	top := d.top()
-	l := level{isObject: isObject, path: join(top.path, top.member), unread: unread, rowsBefore: d.rows}
+// enter begins a list or an object. unread is for an object that could have been a row.
+func (d *document) enter(v rowfile.Value, unread *record) {
+	top, isObject := d.top(), v.Kind == rowfile.Object
+	l := level{isObject: isObject, path: join(top.path, v.Name), unread: unread, rowsBefore: d.rows}
 	l.surroundings = top.surroundings
-	l.surroundings.add(surroundingsOfName(top.member))
+	l.surroundings.add(surroundingsOfName(v.Name))
 	l.listed = isObject && !top.isObject && len(d.open) > 1
 	isPage := isObject && l.path == "" // the file may have several, also in a list
 	l.paging = isPage || top.paging && !l.listed
 	if isPage {
 		d.pages.begin()
 	}
-
-	top.member = ""
 	d.open = append(d.open, l)
-	return nil
 }
 
 // leave ends the current list or object.
@@ -323,21 +285,21 @@ func (d *document) leave() error {
 		return nil
 	}
 
-	switch fault := l.unread.Fault; {
+	switch fault := l.unread.fault; {
 	case fault == errLarge || fault == errMembers:
-		return fault
+		return atLine(d.in.Line(), fault)
 	case d.advice == nil && errors.Is(fault, errNoColumn):
-		d.advice = fmt.Errorf("line %d: %w", l.unread.Line, fault)
+		d.advice = atLine(l.unread.line, fault)
 	case fault == errNoURL:
 		d.hasRecords = true
 	}
 
 	switch {
 	case top.hasRows:
-		d.ready, d.rows = append(d.ready, *l.unread), d.rows+1
+		d.emit(*l.unread)
 	case len(top.waiting) <= maxWaiting:
-		if len(l.unread.Source) > MaxLine {
-			l.unread.Source = []byte("{}")
+		if len(l.unread.source) > MaxLine {
+			l.unread.source = []byte("{}")
 		}
 		top.waiting = append(top.waiting, *l.unread)
 	}
@@ -365,7 +327,7 @@ func (d *document) addOutside(names ...string) {
 
 // end adds the notes about the whole file, and returns io.EOF, or advice if the file has no rows.
 func (d *document) end() error {
-	m := d.objects.m
+	m := d.m
 	if d.rows == 0 && d.hasRecords {
 		return cmp.Or(d.advice, errNoMember)
 	}
@@ -389,21 +351,3 @@ func (d *document) end() error {
 	}
 	return io.EOF
 }
-
-// fault returns err with the current line.
-func (d *document) fault(err error) error {
-	if errors.Is(err, textfile.ErrEncoding) { // it names its own line
-		return err
-	}
-	if err == io.EOF {
-		err = io.ErrUnexpectedEOF
-	}
-	if !slices.Contains([]error{errDeep, errLarge, errMembers, errWaiting}, err) {
-		err = fmt.Errorf("invalid JSON: %w", err)
-	}
-	return fmt.Errorf("line %d: %w", d.in.Advance(d.d.InputOffset()), err)
-}
-
-func (*document) Header() []byte { return nil }
-
-func (*document) Reject(row Row, reason string) []byte { return jsonLines{}.Reject(row, reason) }

@@ -36,15 +36,17 @@ type draft struct {
 
 var errNoURL = errors.New("the row has no URL")
 
-// convert sets the link or the fault of a row. If the row has several short codes, the further
-// links go to m.more.
+// convert sets the link or the fault of a row.
 func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	m.bind(c)
 	d := draft{m: m, c: c, cells: cells}
 	d.link.ForwardQuery = c.product.forwards
 	row.Fault = d.fill()
-	row.doubts = d.addPrefixes()
 	m.anyCode = m.anyCode || !d.codes.isEmpty() || c.namesCodes() && !c.ruleCode
+	if err := d.checkPrefixes(); err != nil {
+		row.Fault = err
+		return
+	}
 	if row.Fault != nil {
 		if (c.export || m.Restore) && d.link.Alias != "" {
 			row.Link = client.NewLink{Domain: d.link.Domain, Alias: d.link.Alias, Tags: d.link.Tags}
@@ -65,21 +67,13 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 		d.keepOldReading()
 		row.Rest = d.rest()
 	}
-	row.Link, row.basis = d.link, d.basis
+	row.Link, row.basis, row.further = d.link, d.basis, d.codes.further
 	if m.Restore {
 		row.Untold = d.untold()
 		row.targets = d.toldTargets()
 	}
 	if m.DomainAt != nil {
 		row.LastEdit = d.lastEdit()
-	}
-
-	for _, code := range d.codes.further {
-		more := *row
-		more.Link.Alias = code.alias
-		more.Link.Domain = code.domain
-		more.Link.History.TotalVisits = 0
-		m.more = append(m.more, more)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
@@ -41,34 +40,10 @@ func (m *mapping) findHeadless(p *rowfile.Preview) (*layout, error) {
 		return nil, nil
 	case first < 0:
 		return nil, errPlainText
-	case areWrappedRows(p.Lines[first:]):
+	case hasCells(p.Lines[first:]), areWrappedRows(p.Lines[first:]):
 		return nil, errNoHeader
 	}
-
-	var comma byte
-	most := 0
-	for _, c := range []byte(p.Separators) {
-		d := rowfile.Dialect{Comma: c}
-		if cells, err := d.Split(p.Lines[max(first-1, 0)]); err == nil && len(cells) > most && isTable(p.Lines[first:], c) {
-			comma, most = c, len(cells)
-		}
-	}
-	if comma == 0 {
-		return nil, nil
-	}
-
-	t := m.headless([]string{fieldURL, fieldTitle}, "csv", comma, p.Number(0))
-	if !t.has(fieldURL) || !t.hasOnlyTitles(p.Lines) {
-		return nil, errNoHeader
-	}
-	return t, nil
-}
-
-// headless returns the layout of a table that has these columns from a line on.
-func (m *mapping) headless(names []string, format string, comma byte, line int) *layout {
-	t := &layout{Table: rowfile.Table{Dialect: rowfile.Dialect{Comma: comma}, Width: len(names)}, firstLine: line}
-	t.columns, _ = m.columnsOf(names, format, false)
-	return t
+	return nil, nil
 }
 
 // areWrappedRows reports whether each line is the row of a table, quoted as a single cell.
@@ -82,18 +57,6 @@ func areWrappedRows(lines [][]byte) bool {
 		rows = append(rows, row)
 	}
 	return hasCells(rows)
-}
-
-// hasOnlyTitles reports whether each line has a URL and at most a title, and the titles cannot be short codes.
-func (t *layout) hasOnlyTitles(lines [][]byte) (areTitles bool) {
-	for _, line := range lines {
-		cells, err := t.Split(line)
-		if err != nil || len(cells) > 2 || !startsURL().MatchString(cells[0]) {
-			return false
-		}
-		areTitles = areTitles || len(cells) == 2 && strings.Contains(strings.Trim(cells[1], spaces), " ")
-	}
-	return areTitles
 }
 
 // yourlsColumns are those of the table yourls_url, which phpMyAdmin exports without a header row.
@@ -114,7 +77,10 @@ func (m *mapping) databaseTable(p *rowfile.Preview) *layout {
 	}
 
 	for _, comma := range []byte(p.Separators) {
-		t := m.headless(yourlsColumns, "yourls", comma, p.Number(first))
+		t := &layout{firstLine: p.Number(first)}
+		t.Comma, t.Width = comma, len(yourlsColumns)
+		t.columns, _ = m.columnsOf(yourlsColumns, "yourls", false)
+
 		cells, err := t.Split(p.Lines[first])
 		if err != nil || len(cells) != len(yourlsColumns) || !hasURL([]byte(cells[1])) || !t.has(fieldURL) {
 			continue

@@ -12,42 +12,38 @@ import (
 
 // jsonLines reads one JSON object per line.
 type jsonLines struct {
-	lines   *rowfile.Lines
-	objects *objects
-}
-
-func (j jsonLines) next() (Row, error) {
-	for {
-		row, err := nextLine(j.lines)
-		if err != nil || row.Fault != nil {
-			return row, err
-		}
-		if text := withoutReason(row.Source); text != nil {
-			j.convert(text, &row)
-			return row, nil
-		}
-	}
+	lines *rowfile.Lines
+	*objects
 }
 
 var errNoObject = errors.New("not a JSON link: want an object")
 
-func (j jsonLines) convert(text []byte, row *Row) {
-	if !json.Valid(text) {
-		row.Fault = fmt.Errorf("not a JSON link: %w", json.Unmarshal(text, new(json.RawMessage)))
-	} else if text[0] != '{' {
-		row.Fault = errNoObject
-	} else if o, err := j.objects.read(text); err != nil {
-		row.Fault = err
-	} else {
-		j.objects.convert(o, row)
+func (j jsonLines) next() record {
+	for {
+		r := nextLine(j.lines)
+		if r.err != nil || r.fault != nil {
+			return r
+		}
+
+		switch text := withoutReason(r.source); {
+		case text == nil:
+			continue
+		case !json.Valid(text):
+			r.fault = fmt.Errorf("not a JSON link: %w", json.Unmarshal(text, new(json.RawMessage)))
+		case text[0] != '{':
+			r.fault = errNoObject
+		default:
+			r.object, r.fault = j.read(text)
+		}
+		return r
 	}
 }
 
-func (jsonLines) Header() []byte { return nil }
+func (*objects) Header() []byte { return nil }
 
 // Reject inserts the reason as the first member of the line. If the line is not an object with
 // members, the reason gets a line of its own before it.
-func (jsonLines) Reject(row Row, reason string) []byte {
+func (*objects) Reject(row Row, reason string) []byte {
 	line := jsonLine(map[string]string{reasonColumn: reason})
 	text := withoutReason(row.Source)
 	if members := bytes.TrimPrefix(text, []byte("{")); len(members) < len(text) &&

@@ -85,7 +85,7 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 	if isBlank(value) || value[0] != '{' && value[0] != '[' || !json.Valid([]byte(value)) {
 		return d.riskOfText(name, value)
 	}
-	if depth == maxDepth || len(name) > maxPath {
+	if depth == rowfile.MaxDepth || len(name) > maxPath {
 		return riskDeep
 	}
 

@@ -42,7 +42,6 @@ func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 
 	rows := &tableRows{layout: *t, m: m}
 	rows.Start(l, t.firstLine)
-	m.cellsAhead = rows.cellsAhead
 	if p.Padded != nil {
 		rows.padded = m.paddedRows(p.Padded, t)
 	}
@@ -69,7 +68,7 @@ func (m *mapping) meaningOf(c *columns, column int) (meaning rowfile.Meaning) {
 		meaning |= rowfile.Main
 	}
 	if startsURL().MatchString(name) {
-		meaning |= rowfile.Value
+		meaning |= rowfile.Data
 	}
 
 	word := strings.ToLower(strings.Trim(name, spaces))

@@ -104,7 +104,7 @@ type Row struct {
 	padding string          // removed from Source; a rejected row gets it back, to keep its idempotency key
 	basis   *client.NewLink // nil: the same as Link
 	targets targets         // see RulesOver
-	doubts  []prefix        // of the short URLs that give the row its keys
+	further []place         // the short URLs of the row besides that of Link
 }
 
 // Basis returns the link from which every release derives the row's idempotency key, so it must
@@ -125,35 +125,17 @@ type File struct {
 	links int        // rows without a fault
 	sheet *sheetText // nil unless the file is a workbook
 
-	held []heldRow // see settle
-	more []Row     // further links of the row that Next has returned last
+	rest Row // the last row, if it has further links
 }
 
 // ErrNoLinks means that the file has no rows.
 var ErrNoLinks = errors.New("the file has no links")
 
-// source reads the rows of one kind of file.
-type source interface {
-	next() (Row, error)
-	// Header returns the first line of a file of rejected rows, if it needs one, and Reject
-	// returns a row for that file. Open reads such a file like the original one and ignores the
-	// reasons.
-	Header() []byte
-	Reject(row Row, reason string) []byte
-}
-
 // Next returns the next row, or io.EOF after the last one. After any other error, nothing more
 // can be read. If the file has no rows, the error is ErrNoLinks.
 func (f *File) Next() (row Row, err error) {
 	m := f.m
-	if len(f.more) > 0 {
-		row, f.more = f.more[0], f.more[1:]
-	} else {
-		next := f.nextChecked()
-		row, err = next.Row, next.err
-		f.more = next.more
-	}
-
+	err = f.read(&row)
 	if err == io.EOF && f.rows == 0 {
 		return row, ErrNoLinks
 	}
@@ -163,7 +145,6 @@ func (f *File) Next() (row Row, err error) {
 
 	f.rows++
 	if err != nil || row.Fault != nil {
-		f.more = nil
 		return row, err
 	}
 
@@ -187,6 +168,33 @@ func (f *File) Next() (row Row, err error) {
 		}
 	}
 	return row, nil
+}
+
+// read gives a row the next link of the last record, or else the first link of the next one.
+func (f *File) read(row *Row) error {
+	if more := f.rest.further; len(more) > 0 {
+		f.rest.further = more[1:]
+		*row = f.rest
+		row.Link.Domain = more[0].domain
+		row.Link.Alias = more[0].alias
+		row.Link.History.TotalVisits = 0
+		return nil
+	}
+
+	r := f.m.queue.next()
+	row.Line, row.Source, row.Fault = r.line, r.source, r.fault
+	if r.padded != nil {
+		row.padding = r.padded.Padding()
+	}
+	if r.err == nil && r.fault == nil {
+		f.convert(r, row)
+	}
+
+	f.sheet.check(f.m, row)
+	if row.Fault == nil && row.further != nil {
+		f.rest = *row
+	}
+	return r.err
 }
 
 var errLongLink = fmt.Errorf("the link has more than %d bytes", MaxLine)
@@ -276,13 +284,11 @@ func Open(r io.Reader, o Options) (*File, error) {
 func (m *mapping) open(text *bufio.Reader) (*File, error) {
 	l := &rowfile.Lines{Text: text}
 	start, err := l.SkipBlank()
-	if err == io.EOF {
-		return nil, errors.New("the file is empty")
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 
-	if name := textFormat(start); name != "" && m.Format == "" {
+	if name := rowfile.TextFormat(start); name != "" && m.Format == "" {
 		return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
 	}
 
@@ -294,6 +300,7 @@ func (m *mapping) open(text *bufio.Reader) (*File, error) {
 	} else if f.source, err = m.openText(l, start); err != nil {
 		return nil, err
 	}
+	m.queue.source = f.source
 	return f, nil
 }
 

@@ -44,15 +44,12 @@ func (m *mapping) openList(l *rowfile.Lines, p *rowfile.Preview) (source, error)
 	return urlList{m: m, lines: l}, m.checkNames()
 }
 
-func (u urlList) next() (Row, error) {
-	row, err := nextLine(u.lines)
-	if err != nil || row.Fault != nil {
-		return row, err
-	}
+func (u urlList) next() record { return nextLine(u.lines) }
 
+func (u urlList) convert(_ record, row *Row) {
 	row.Link.URL = string(row.Source)
 	if u.exact {
-		return row, nil
+		return
 	}
 
 	line := strings.Trim(row.Link.URL, spaces)
@@ -72,7 +69,6 @@ func (u urlList) next() (Row, error) {
 	if note != "" && row.Fault == nil {
 		u.m.count(row.Line, note)
 	}
-	return row, nil
 }
 
 // cellURL returns the target in a cell that a person may have filled, and perhaps a note. The cell is
@@ -191,13 +187,12 @@ func (urlList) Reject(row Row, reason string) []byte {
 	return inertRow(textfile.CSVLine(',', textfile.Inert(reason), target), ',', true)
 }
 
-// nextLine returns the next line that is not blank as a row without a link.
-func nextLine(lines *rowfile.Lines) (Row, error) {
+// nextLine returns the next line that is not blank as a record without cells.
+func nextLine(lines *rowfile.Lines) record {
 	text, err := lines.NextText()
-	row := Row{Line: lines.Number, Source: bytes.Clone(text)}
+	r := record{line: lines.Number, source: bytes.Clone(text), err: err}
 	if err == rowfile.ErrLongLine {
-		row.Fault = err
-		return row, nil
+		r.fault, r.err = err, nil
 	}
-	return row, err
+	return r
 }

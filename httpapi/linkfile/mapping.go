@@ -2,7 +2,6 @@ package linkfile
 
 import (
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -30,9 +29,7 @@ type mapping struct {
 	firstHost   string           // of the short URLs
 	defaultHost string           // of the first short URL that kgs has written for its default domain
 	prefixes    prefixes         // of the short URLs
-	more        []Row            // further links of the last row
-
-	cellsAhead func(column int) iter.Seq[string] // nil unless the file is a table
+	queue       queue            // without a source if no row follows
 }
 
 func newMapping(o Options) (*mapping, error) {

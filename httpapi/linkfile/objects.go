@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/jsonscan"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // The bounds of an object that is a row. Exports have a few dozen members.
@@ -26,11 +27,11 @@ type objects struct {
 	shape  []byte              // the key of the object that is being read
 }
 
-// object is a JSON object as a row.
+// object is the named cells of a row.
 type object struct {
 	*columns
 	cells    []string
-	rejected bool // it has a reason
+	rejected bool // it is a JSON object with a reason
 }
 
 // read splits an object, which must be valid JSON.
@@ -77,7 +78,7 @@ func (s *objects) read(text []byte) (object, error) {
 // isSplit reports whether the members of a nested object become columns.
 func (s *objects) isSplit(name string, value []byte) bool {
 	isEmpty := bytes.TrimLeft(value[1:], blanks)[0] == '}'
-	return !isEmpty && len(name) < maxPath && strings.Count(name, ".") < maxDepth &&
+	return !isEmpty && len(name) < maxPath && strings.Count(name, ".") < rowfile.MaxDepth &&
 		s.m.fieldOf(name) == "" && !slices.Contains([]string{"geo", fieldRules}, normal(name))
 }
 
@@ -102,16 +103,23 @@ func (o object) hasURL() bool {
 	return at >= 0 && !strings.HasPrefix(o.cells[at], "[") && !strings.HasPrefix(o.cells[at], "{")
 }
 
-func (s *objects) convert(o object, row *Row) {
-	if o.rejected {
+func (s *objects) convert(r record, row *Row) {
+	if r.rejected {
 		s.m.excuseNames()
 	}
+
 	switch {
-	case !o.hasURL():
-		s.m.bind(o.columns)
-		row.Fault = s.noURLError(o)
+	case r.columns == nil: // a string in a list
+		row.Link.URL, row.Fault = r.cells[0], checkTarget(r.cells[0])
+	case r.hasURL():
+		s.m.convert(r.columns, r.cells, row)
 	default:
-		s.m.convert(o.columns, o.cells, row)
+		s.m.bind(r.columns)
+		row.Fault = s.noURLError(r.object)
+	}
+
+	if row.Fault == nil && r.columns != nil {
+		r.around.check(s.m, row)
 	}
 }
 

@@ -39,14 +39,13 @@ func (m *mapping) paddedRows(header *rowfile.Header, bare *layout) *tableRows {
 
 // identify replaces the Basis and Rest of a row with those that its lines have with their padding. t is
 // a result of paddedRows.
-func (t *tableRows) identify(row *Row, record rowfile.Record) {
-	row.padding = record.Padding()
+func (t *tableRows) identify(row *Row, r record) {
 	if row.Fault != nil || row.Link.Alias != "" { // such a row gets no idempotency key
 		return
 	}
 
-	bareCells := record.Cells
-	cells, err := t.cells(record.Padded())
+	bareCells := r.cells
+	cells, err := t.cells(r.padded.Padded())
 
 	// A file of rejected rows has quotes around a cell with a separator, which the original file lacked.
 	if last := len(bareCells) - 1; t.rejected && strings.ContainsAny(bareCells[last], ";\t") {
@@ -58,7 +57,6 @@ func (t *tableRows) identify(row *Row, record rowfile.Record) {
 
 	var padded Row
 	t.m.convert(t.columns, cells, &padded)
-	t.m.more = nil
 	if padded.Fault != nil {
 		return
 	}

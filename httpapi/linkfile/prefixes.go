@@ -139,48 +139,33 @@ func (d *draft) isDomain(word string) bool {
 	return isServed || strings.EqualFold(word, cmp.Or(d.link.Domain, d.m.Domain))
 }
 
-// heldRow is a result of the source that Next has not returned yet.
-type heldRow struct {
-	Row
-	more []Row // see mapping.more
-	err  error
-}
-
-// rowBytes is roughly the memory of a row besides its text.
-const rowBytes = 512
-
-// nextChecked returns the next row of the source, and refuses it if a code would lose its start.
-func (f *File) nextChecked() heldRow {
-	var next heldRow
-	if len(f.held) > 0 {
-		next = f.held[0]
-		f.held[0] = heldRow{}
-		f.held = f.held[1:]
-	} else {
-		next = f.read()
-	}
-
-	for _, p := range next.doubts {
-		if f.m.prefixes.isOpen() {
-			f.settle()
+// checkPrefixes refuses a row whose code would lose its start.
+func (d *draft) checkPrefixes() error {
+	all := &d.m.prefixes
+	for _, p := range d.addPrefixes() {
+		if all.isOpen() {
+			d.settle()
 		}
-		if err := f.m.prefixes.check(p); err != nil {
-			return heldRow{Row: Row{Line: next.Line, Source: next.Source, Fault: err}}
+		if err := all.check(p); err != nil {
+			return err
 		}
 	}
-	return next
+	return nil
 }
 
-// settle reads ahead until it knows whether the first prefix is a host. A pipe cannot be read twice,
-// so the rows wait in memory. If they fill maxHeld, which takes about 25,000, that is proof enough.
-func (f *File) settle() {
-	all := &f.m.prefixes
-	for size := 0; all.isOpen() && size < maxHeld; {
-		next := f.read()
-		f.held = append(f.held, next)
-		size += len(next.Source) + rowBytes*(1+len(next.more))
-		if next.err != nil {
-			break
+// settle looks ahead until it knows whether the first prefix is a host.
+func (d *draft) settle() {
+	m, all := d.m, &d.m.prefixes
+	for o := range d.ahead() {
+		later := draft{m: m, c: o.columns}
+		later.link.URL = o.cell(o.cells, fieldURL)
+		for _, field := range []string{fieldShort, fieldCustom, fieldDomain} {
+			later.setCode(field, o.cell(o.cells, field))
+		}
+
+		later.addPrefixes()
+		if !all.isOpen() {
+			return
 		}
 	}
 
@@ -188,21 +173,9 @@ func (f *File) settle() {
 	// Only go/name is so common that it needs no second row.
 	p := all.first
 	isAlone := all.count == 1 && !p.hasHostOf(all.sure)
-	if !p.isDoubtful || isAlone && f.m.DomainAt != nil && p.host != "go" && !f.m.isRejects {
-		all.refused = true
+	all.refused = !p.isDoubtful || isAlone && m.DomainAt != nil && p.host != "go" && !m.isRejects
+	all.settled = !all.refused
+	if all.settled {
+		m.note(fmt.Sprintf("the short URLs start with %q, so that is read as their host, and is no part of the keys", clip(p.host)+"/"))
 	}
-
-	if all.isOpen() {
-		all.settled = true
-		f.m.note(fmt.Sprintf("the short URLs start with %q, so that is read as their host, and is no part of the keys", clip(p.host)+"/"))
-	}
-}
-
-func (f *File) read() (next heldRow) {
-	next.Row, next.err = f.next()
-	f.sheet.check(f.m, &next.Row)
-
-	next.more = f.m.more
-	f.m.more = nil
-	return next
 }

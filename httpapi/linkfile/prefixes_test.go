@@ -124,7 +124,7 @@ func TestTheLastRowOfALongColumnCounts(t *testing.T) {
 }
 
 func TestTheRowsThatWaitForAHostAreBounded(t *testing.T) {
-	const rows = maxHeld / rowBytes
+	const rows = maxHeld / recordBytes
 	file := shortURLFiles(strings.Fields(strings.Repeat("go/a ", rows) + "de/b go/c")...)[0]
 
 	check.Equal(t, strings.TrimLeft(keptCodes(t, file), "a "), "! c")

@@ -115,6 +115,7 @@ func TestRefusedOnce(t *testing.T) {
 	for file, want := range map[string]string{
 		"https://a.test/x,Start\n":                                   noHeader,
 		"https://a.test/x;Start\nhttps://a.test/y;Jobs\n":            noHeader,
+		"https://a.test/x,Our jobs\n":                                noHeader,
 		"https://a.test/x|Start\n":                                   noHeader,
 		"https://a.test/x\tStart\n":                                  noHeader,
 		"\"https://a.test/x\",\"Start\"\n":                           noHeader,

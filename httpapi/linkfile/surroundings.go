@@ -69,9 +69,6 @@ func (s surroundings) check(m *mapping, row *Row) {
 	case s.paused && !row.Link.Paused:
 		m.count(row.Line, notePaused)
 		row.pause()
-		for i := range m.more {
-			m.more[i].pause()
-		}
 		return
 	default:
 		return

@@ -30,23 +30,28 @@ type tableRows struct {
 
 var errCutURL = errors.New("the URL contains a comma, so it needs quotes around it")
 
-func (t *tableRows) next() (Row, error) {
-	record, err := t.Next(t.cells)
-	if err != nil {
-		return Row{}, err
+func (t *tableRows) next() record {
+	in, err := t.Next(t.cells)
+	r := record{line: in.Line, source: t.withoutReason(bytes.TrimRight(in.Text, "\r\n")), fault: in.Fault, err: err}
+	r.columns, r.cells = t.columns, in.Cells
+	if t.padded != nil && err == nil {
+		r.padded = new(in)
+	}
+	return r
+}
+
+func (t *tableRows) convert(r record, row *Row) {
+	if t.padded != nil {
+		r.cells = slices.Clone(r.cells) // identify needs them after the row may have looked ahead
 	}
 
-	row := Row{Line: record.Line, Source: t.withoutReason(bytes.TrimRight(record.Text, "\r\n")), Fault: record.Fault}
-	if row.Fault == nil {
-		t.m.convert(t.columns, record.Cells, &row)
-	}
+	t.m.convert(t.columns, r.cells, row)
 	if t.padded != nil {
-		t.padded.identify(&row, record)
+		t.padded.identify(row, r)
 	}
 	if row.Fault == nil && t.endsWithSeparator(row.Source) {
 		t.m.count(row.Line, noteTrimmed)
 	}
-	return row, nil
 }
 
 // cells returns the cells of a record, at most one for each column, or nil if it is blank.

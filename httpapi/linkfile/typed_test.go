@@ -103,6 +103,11 @@ func TestAColumnShowsTheOrderOfItsDates(t *testing.T) {
 	}
 }
 
+func TestAMemberShowsTheOrderOfItsDates(t *testing.T) {
+	const file = `[{"url":"https://a.test/","expires_at":"02/11/2035"},{"url":"https://b.test/","title":"B","expires_at":"14/03/2035"}]`
+	check.Contains(t, describe(file, Options{}), "2035-11-02T00:00:00Z")
+}
+
 func TestAMacintoshTableMayHaveALineBreakInACell(t *testing.T) {
 	got := readAll(t, "url,title\rhttps://a.test/,\"Spring\nsale\"\rhttps://b.test/,B\r", Options{})
 	check.Equal(t, got, "https://a.test/ |Spring sale||0\nhttps://b.test/ |B||0\n")

@@ -26,7 +26,7 @@ const (
 	Main                       // the caller needs that column
 	Chosen                     // the name proves that its row is the header, as one does that the user has given
 	Risky                      // the name suggests that its column must not be skipped
-	Value                      // the cell is data, whatever the rest of its row is
+	Data                       // the cell is data, whatever the rest of its row is
 )
 
 // Header is a row at the start of a table, read as its header.
@@ -88,7 +88,7 @@ func (h *Header) rank() rank {
 func (h *Header) rankAmongRows(inTable bool) rank {
 	looksLikeHeader := h.Has(Chosen) || h.Known > 1 && h.Has(Main)
 	switch {
-	case h.isData && h.Width == 1 && h.meanings[0]&Value != 0: // below a bare URL, "Links" is a heading in a list
+	case h.isData && h.Width == 1 && h.meanings[0]&Data != 0: // below a bare URL, "Links" is a heading in a list
 		return rank{covers: h.covers, meaning: Main, width: h.Width}
 	case h.isData:
 		return rank{covers: h.covers, width: h.Width}
@@ -210,7 +210,7 @@ func (p *Preview) asHeader(line []byte, v Vocabulary, filled map[byte]map[int]bo
 		}
 
 		// Among known names, one may mention a URL.
-		h.isData = v.IsData(text) && (h.Known < 2 || h.Has(Value))
+		h.isData = v.IsData(text) && (h.Known < 2 || h.Has(Data))
 		if best == nil || h.rank().exceeds(best.rank()) {
 			best = h
 		}

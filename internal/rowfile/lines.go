@@ -23,13 +23,17 @@ type Lines struct {
 	Number int // of the last line that was read
 }
 
-// SkipBlank skips blank lines, and returns a Sample of the text after them.
+var errEmpty = errors.New("the file is empty")
+
+// SkipBlank skips the blank lines at the start of a file, and returns a Sample of the text after them.
 func (l *Lines) SkipBlank() ([]byte, error) {
 	for {
 		start := Sample(l.Text)
 		if len(start) == 0 {
-			_, err := l.Text.Peek(1)
-			return nil, err
+			if _, err := l.Text.Peek(1); err != io.EOF {
+				return nil, err
+			}
+			return nil, errEmpty
 		}
 
 		skip := len(start)

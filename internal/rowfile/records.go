@@ -46,13 +46,10 @@ func (r *Records) Peek(i int) Line {
 
 // PeekRecord returns the record that begins with the next line, and its number of lines: 0 if a
 // quote is not closed within MaxLine.
-func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) { return r.peekRecordAt(0, d) }
-
-// peekRecordAt is PeekRecord for the record that begins with Peek(first).
-func (r *Records) peekRecordAt(first int, d *Dialect) (record []byte, lines int) {
+func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) {
 	quotes := quoting{comma: d.Comma}
 	for i := 0; ; i++ {
-		line := r.Peek(first + i)
+		line := r.Peek(i)
 		if line.Err != nil || len(record)+len(line.Text) > BufferSize {
 			return nil, 0
 		}

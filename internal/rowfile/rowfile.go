@@ -14,7 +14,6 @@
 package rowfile
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -106,12 +105,12 @@ func Open(r io.Reader, columns Columns) (*File, error) {
 	lines := &Lines{Text: text}
 	start, err := lines.SkipBlank()
 	switch {
-	case err == io.EOF:
-		return nil, errors.New("the file is empty")
 	case err != nil:
 		return nil, err
 	case IsJSON(start):
-		return &File{next: newObjects(lines, start).next}, nil
+		return &File{next: NewJSON(lines).nextRow}, nil
+	case TextFormat(start) != "":
+		return nil, fmt.Errorf("the file is %s: save it as CSV", TextFormat(start))
 	}
 
 	p := NewPreview(start, lines.Number+1)

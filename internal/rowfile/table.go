@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 )
 
@@ -97,26 +96,6 @@ func (t *Table) Fit(record []byte, cells []string, width int) ([]string, error) 
 		return nil, ErrCutOff
 	}
 	return cells[:min(len(cells), width)], nil
-}
-
-// lineBytes is roughly the memory of a line besides its text.
-const lineBytes = 64
-
-// Ahead returns the cells of the records that follow. A pipe cannot be read twice, so the records wait in
-// memory, up to limit bytes.
-func (t *Table) Ahead(limit int) iter.Seq[[]string] {
-	return func(yield func([]string) bool) {
-		d := t.Fresh() // the current record still needs its cells
-		for next, size := 0, 0; size < limit && t.records.Peek(next).Err == nil; {
-			record, lines := t.records.peekRecordAt(next, &d)
-			next += max(lines, 1)
-			size += len(record) + lineBytes
-
-			if cells, _ := d.Split(record); !yield(cells) {
-				return
-			}
-		}
-	}
 }
 
 // clean removes the padding of a line, and the quotes around a whole row.
