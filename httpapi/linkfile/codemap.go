@@ -195,11 +195,15 @@ func (d *document) nextMember() record {
 
 // sourceOf returns a member of a codeMap as the object of a link.
 func (s *objects) sourceOf(m member) []byte {
-	var value bytes.Buffer
-	json.Compact(&value, m.value) // it is valid
+	value := bytes.NewBuffer(m.value)
+	if m.value[0] != '"' {
+		value = new(bytes.Buffer)
+		json.Compact(value, m.value) // it is valid
+	}
+
 	code := bytes.TrimSpace(jsonLine(m.name))
 	if m.value[0] != '{' || value.Len() == len("{}") {
-		return fmt.Appendf(nil, `{"code":%s,"url":%s}`, code, &value)
+		return slices.Concat([]byte(`{"code":`), code, []byte(`,"url":`), value.Bytes(), []byte("}"))
 	}
 
 	o, err := s.read(value.Bytes())

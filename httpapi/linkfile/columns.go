@@ -101,7 +101,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 type nameIndex map[string]int
 
 func indexNames(wrapper string, names []string) nameIndex {
-	index := nameIndex{}
+	index := make(nameIndex, 3*len(names))
 	for i, name := range slices.Backward(names) {
 		name = strings.TrimPrefix(strings.Trim(name, spaces), wrapper)
 		name = strings.TrimPrefix(name, metaPrefix)

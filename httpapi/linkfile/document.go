@@ -142,7 +142,7 @@ func (d *document) step() error {
 	case v.Kind == rowfile.Object, v.Kind == rowfile.List:
 		d.enter(v, nil)
 	case v.Kind == rowfile.String && len(d.open) == 2 && !top.isObject:
-		source := bytes.TrimSpace(jsonLine(map[string]string{fieldURL: v.Cell}))
+		source := slices.Concat([]byte(`{"url":`), bytes.TrimSpace(jsonLine(v.Cell)), []byte("}"))
 		d.emit(record{line: v.Line, source: source, object: object{cells: []string{v.Cell}}})
 	case v.Kind != rowfile.Null:
 		d.addOutside(path)

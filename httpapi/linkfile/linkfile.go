@@ -125,7 +125,7 @@ type File struct {
 	links int        // rows without a fault
 	sheet *sheetText // nil unless the file is a workbook
 
-	rest Row // the last row, if it has further links
+	row Row // the last one that was read
 }
 
 // ErrNoLinks means that the file has no rows.
@@ -135,7 +135,8 @@ var ErrNoLinks = errors.New("the file has no links")
 // can be read. If the file has no rows, the error is ErrNoLinks.
 func (f *File) Next() (row Row, err error) {
 	m := f.m
-	err = f.read(&row)
+	err = f.read()
+	row = f.row
 	if err == io.EOF && f.rows == 0 {
 		return row, ErrNoLinks
 	}
@@ -170,19 +171,19 @@ func (f *File) Next() (row Row, err error) {
 	return row, nil
 }
 
-// read gives a row the next link of the last record, or else the first link of the next one.
-func (f *File) read(row *Row) error {
-	if more := f.rest.further; len(more) > 0 {
-		f.rest.further = more[1:]
-		*row = f.rest
-		row.Link.Domain = more[0].domain
-		row.Link.Alias = more[0].alias
+// read sets f.row to its next link, or else to the first link of the next record.
+func (f *File) read() error {
+	row := &f.row
+	if row.Fault == nil && len(row.further) > 0 {
+		row.Link.Domain = row.further[0].domain
+		row.Link.Alias = row.further[0].alias
 		row.Link.History.TotalVisits = 0
+		row.further = row.further[1:]
 		return nil
 	}
 
 	r := f.m.queue.next()
-	row.Line, row.Source, row.Fault = r.line, r.source, r.fault
+	*row = Row{Line: r.line, Source: r.source, Fault: r.fault}
 	if r.padded != nil {
 		row.padding = r.padded.Padding()
 	}
@@ -191,9 +192,6 @@ func (f *File) read(row *Row) error {
 	}
 
 	f.sheet.check(f.m, row)
-	if row.Fault == nil && row.further != nil {
-		f.rest = *row
-	}
 	return r.err
 }
 

@@ -25,6 +25,7 @@ type objects struct {
 	m      *mapping
 	shapes map[string]*columns // by the names of the members
 	shape  []byte              // the key of the object that is being read
+	names  []string            // of that object
 }
 
 // object is the named cells of a row.
@@ -37,7 +38,8 @@ type object struct {
 // read splits an object, which must be valid JSON.
 func (s *objects) read(text []byte) (object, error) {
 	var o object
-	var names []string
+	o.cells = make([]string, 0, len(s.names))
+	names := s.names[:0]
 	flagAlias := false
 	s.shape = s.shape[:0]
 	var add func(prefix string, text []byte)
@@ -60,6 +62,7 @@ func (s *objects) read(text []byte) (object, error) {
 	}
 
 	add("", text)
+	s.names = names
 	if len(names) > maxMembers {
 		return o, errMembers
 	}
@@ -69,7 +72,7 @@ func (s *objects) read(text []byte) (object, error) {
 
 	o.columns = s.shapes[string(s.shape)]
 	if o.columns == nil {
-		o.columns = s.columnsOf(names, flagAlias)
+		o.columns = s.columnsOf(slices.Clone(names), flagAlias)
 	}
 
 	return o, nil

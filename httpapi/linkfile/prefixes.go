@@ -23,7 +23,8 @@ var plainHost = lazy.Regexp(`.\.\pL[\pL\d-]+\.?$|:\d+$|^\d+(\.\d+){3}$|^\[`)
 
 func (s *codes) prefixOf(cell string) prefix {
 	host, _ := s.split(cell)
-	isSure := host == "" || strings.Contains(cell, "://") || strings.EqualFold(host, s.domain) || plainHost().MatchString(host)
+	isSure := host == "" || strings.Contains(cell, "://") || strings.EqualFold(host, s.domain) ||
+		strings.ContainsAny(host, ".:[") && plainHost().MatchString(host)
 	return prefix{cell: cell, host: strings.ToLower(host), isDoubtful: !isSure}
 }
 

@@ -66,7 +66,8 @@ func (t *layout) checkURLs(rows [][]string) error {
 // looksLikeTarget reports whether a cell has a URL or a host name. A number does not count,
 // because a column called Long may have a longitude.
 func looksLikeTarget(cell string) bool {
-	return hasURL([]byte(cell)) || hostName().MatchString(cell) && !digits().MatchString(letters(cell))
+	return isWebURL(cell) && isBare(cell) && cell[len(cell)-1] != '/' || // spares most cells the regular expressions
+		hasURL([]byte(cell)) || hostName().MatchString(cell) && !digits().MatchString(letters(cell))
 }
 
 // doubtShortURL takes the field from a column of short URLs that has a vague name, if a row shows

@@ -38,7 +38,7 @@ func (d *Dialect) Split(record []byte) ([]string, error) {
 		return d.splitBare(string(line)), nil
 	}
 
-	cells, err := d.Strict(record)
+	cells, err := d.strict(record)
 	if err == nil {
 		return cells, nil
 	}
@@ -59,7 +59,7 @@ func (d *Dialect) Split(record []byte) ([]string, error) {
 	return nil, err
 }
 
-// splitBare is a faster Strict for a line without quotes, which most are.
+// splitBare is a faster strict for a line without quotes, which most are.
 func (d *Dialect) splitBare(line string) []string {
 	d.cells = d.cells[:0]
 	for cell := range strings.SplitSeq(line, string(rune(d.Comma))) {
@@ -71,8 +71,8 @@ func (d *Dialect) splitBare(line string) []string {
 	return d.cells
 }
 
-// Strict returns the cells of a record whose quotes follow RFC 4180.
-func (d *Dialect) Strict(record []byte) ([]string, error) {
+// strict returns the cells of a record whose quotes follow RFC 4180.
+func (d *Dialect) strict(record []byte) ([]string, error) {
 	if d.r == nil {
 		d.r = d.newReader()
 	}

@@ -7,8 +7,8 @@
 // column's name gives its meaning. If a file is ambiguous, the error names the line and the cause.
 //
 // Open applies the whole rule. The reader of links takes its steps one by one, because it can also tell a
-// column by its URLs: Preview.FindHeader, and then Table. Lists of words and of excluded keys have no names
-// that anybody knows, so no line may be skipped for standing above a header. They use Words and Records.
+// column by its URLs: Preview.FindHeader and then Table, or JSON. Lists of words and of excluded keys have no
+// names that anybody knows, so no line may be skipped for standing above a header. They use Words and Grid.
 //
 // A reader needs bounded memory for any number of rows.
 package rowfile

@@ -27,7 +27,7 @@ var (
 func Words(r io.Reader) (words []string, err error) {
 	const want = "write one word per line, or a JSON array of strings"
 
-	decoded, err := Decode(r)
+	decoded, err := Text(r)
 	if err != nil {
 		return nil, err
 	}

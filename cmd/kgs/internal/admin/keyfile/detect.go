@@ -5,6 +5,8 @@ import (
 	"hash/maphash"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 const (
@@ -41,20 +43,20 @@ type value struct{ isSimilar, isLoneKey bool }
 
 func newDetector(t table, form Form) *detector {
 	d := &detector{table: t, form: form, seed: maphash.MakeSeed()}
-	for range t.width() {
+	for range t.Width() {
 		d.columns = append(d.columns, evidence{seen: map[uint64]value{}})
 	}
 	return d
 }
 
 // add counts the cells of a line. Names of columns, empty cells and zeros say nothing.
-func (d *detector) add(l line) {
-	row := splitCells(l.text, d.table.separator)
-	if len(row) != d.table.width() {
+func (d *detector) add(l rowfile.GridLine) {
+	row := l.Cells(d.table.Separator)
+	if len(row) != d.table.Width() {
 		return
 	}
 
-	isTop := len(d.table.rows) > 1 && slices.Equal(row, d.table.rows[0])
+	isTop := len(d.table.Rows) > 1 && slices.Equal(row, d.table.Rows[0])
 	for i, cell := range row {
 		isName := isTop && looksLikeName(cell)
 		if !isName && !d.form.isEmpty(cell) && strings.Trim(cell, "0") != "" {
@@ -120,7 +122,7 @@ func (d *detector) column() (int, error) {
 			d.table.names(candidates), e.damaged, d.form.advice(d.damageOf(candidates[0])))
 	case len(candidates) == 0 || !d.columns[candidates[0]].isConvincing():
 		return 0, fmt.Errorf("none of the columns %s clearly has distinct keys of this key space: "+
-			"check --keyspace, or name the column with --column", d.table.names(d.table.columns()))
+			"check --keyspace, or name the column with --column", d.table.names(d.table.Columns()))
 	}
 	return candidates[0], nil
 }

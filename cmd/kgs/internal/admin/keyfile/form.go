@@ -61,6 +61,12 @@ func (f Form) isKey(text string) bool {
 	return (f.fits(text) || f.mayForgive(text)) && !f.isTooShort(text)
 }
 
+// isClearlyKey reports whether a cell is a key, and not a word or a number that fits by chance.
+func (f Form) isClearlyKey(cell string) bool {
+	cell = f.pad(cell)
+	return f.isKey(cell) && !f.fitsByChance(cell)
+}
+
 // Accepts reports whether a text may be a key of the key space.
 func (f Form) Accepts(text string) bool { return f.isKey(text) }
 

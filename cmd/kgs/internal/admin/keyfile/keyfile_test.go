@@ -15,6 +15,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 )
 
@@ -219,7 +220,7 @@ func TestColumn(t *testing.T) {
 }
 
 func TestFaults(t *testing.T) {
-	many := strings.Repeat("O-000001\n", sampleLines)
+	many := strings.Repeat("O-000001\n", rowfile.SampleLines)
 	for _, tt := range []struct {
 		file        string
 		line        int
@@ -282,11 +283,11 @@ func TestRefusals(t *testing.T) {
 		{"pin\n001234\n", "2", "only one column"},
 		{"PK\x03\x04xl/workbook.xml", "", "(.xlsx), but is damaged"},
 		{"pin,name\n482913.0,Ada\n190274.0,Ben\n", "", `column 1 ("pin") has values like "482913.0": a formatted number`},
-		{strings.Repeat("001234\n", 2*sampleLines) + "00123\xa0\n", "", "line 2001 is not valid UTF-8"},
+		{strings.Repeat("001234\n", 2*rowfile.SampleLines) + "00123\xa0\n", "", "line 2001 is not valid UTF-8"},
 		{"BZh91AY&SY", "", "bzip2: unpack it"},
 		{"Auftr\xe4ge\n001234\n", "", "save the file as UTF-8"},
 		{compressed[:len(compressed)-100], "", "cut off"},
-		{strings.Repeat("001234 ", maxLineBytes/6), "", "line 1 has more than"},
+		{strings.Repeat("001234 ", 1<<18), "", "line 1 has more than"},
 	} {
 		_, err := read(strings.NewReader(tt.file), pins, tt.column)
 		if err == nil || !strings.Contains(err.Error(), tt.want) {
@@ -298,7 +299,7 @@ func TestRefusals(t *testing.T) {
 // The start of a longer key can be another valid key.
 func TestLineThatWasCutOffIsNoKey(t *testing.T) {
 	failure := errors.New("broken")
-	file := strings.NewReader(strings.Repeat("9KrSOU\n", 2*sampleLines) + "ZDDlP5")
+	file := strings.NewReader(strings.Repeat("9KrSOU\n", 2*rowfile.SampleLines) + "ZDDlP5")
 	got, err := read(io.MultiReader(file, iotest.ErrReader(failure)), links, "")
 	if !errors.Is(err, failure) || slices.Contains(got.texts(), "ZDDlP5") {
 		t.Errorf("got %d keys and the error %v, want %v before the last key", len(got.entries), err, failure)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // layout says where in a line the key is. The zero value is a list with one value per line.
@@ -21,64 +22,61 @@ func (l layout) isTable() bool { return l.separator != 0 }
 
 // keyOf returns the text that should be a key. If the line has none, it returns the line and a
 // fault.
-func (l layout) keyOf(text string) (key, fault string) {
+func (l layout) keyOf(row rowfile.GridLine) (key, fault string) {
 	if !l.isTable() {
-		return soleValue(text), ""
+		return row.Value(), ""
 	}
 
 	// psql and sqlite3 do not quote a separator in a cell. It moves the key to another column.
-	cells := splitCells(text, l.separator)
+	cells := row.Cells(l.separator)
 	if len(cells) != l.width {
 		fault = fmt.Sprintf("it has %s, other rows have %d", display.Plural(len(cells)-1, "separator"), l.width-1)
-		return strings.TrimFunc(text, isBlank), fault
+		return strings.TrimFunc(row.Text, rowfile.IsBlank), fault
 	}
 	return cells[l.column], ""
 }
 
-func (l layout) hasSeveralValues(row line) bool {
-	return len(slices.DeleteFunc(splitCells(row.text, l.separator), func(cell string) bool { return cell == "" })) > 1
+func (l layout) hasSeveralValues(row rowfile.GridLine) bool {
+	return len(slices.DeleteFunc(row.Cells(l.separator), func(cell string) bool { return cell == "" })) > 1
 }
 
 // table is the start of a file with several columns.
-type table struct {
-	separator rune
-	rows      [][]string // those that are as wide as most
-	first     int        // index of the first column: 1 if a frame begins each row, as in the output of mysql
-}
+type table struct{ rowfile.Shape }
 
 // maxColumns is more than a table of any database has.
 const maxColumns = 5000
 
 // findLayout decides where the keys are.
 func (r *Reader) findLayout() (layout, error) {
-	t, isTable := findTable(r.sample)
-	namesList := slices.ContainsFunc(r.sample[:min(len(r.sample), maxHeaders)], func(l line) bool {
-		return r.isChoice(soleValue(l.text))
+	shape, isTable := rowfile.FindShape(r.rows.Ahead)
+	t := table{shape}
+	namesList := slices.ContainsFunc(r.rows.Ahead[:min(len(r.rows.Ahead), maxHeaders)], func(l rowfile.GridLine) bool {
+		return r.isChoice(l.Value())
 	})
 
 	switch {
-	case isTable && t.width() > maxColumns:
-		return layout{}, fmt.Errorf("the lines have %d cells each, as in a dump of a database: write one key per line", t.width())
-	case namesList && (!isTable || len(t.columns()) == 1):
+	case isTable && t.Width() > maxColumns:
+		return layout{}, fmt.Errorf("the lines have %d cells each, as in a dump of a database: write one key per line", t.Width())
+	case namesList && (!isTable || len(t.Columns()) == 1):
 		return layout{}, nil
 	case isTable && r.choice != "":
 		return t.choose(r.choice)
 	case r.choice != "" && r.choice != "1":
 		return layout{}, fmt.Errorf("--column %s: the file has only one column; leave out --column", r.choice)
-	case !isTable || areGroupedNumbers(r.sample):
+	case !isTable || areGroupedNumbers(r.rows.Ahead):
 		return layout{}, nil
 	}
 
 	// An exclusion cannot be undone, so a doubt should come up before the first key is sent.
-	if err := r.readAhead(aheadLines, aheadBytes); err != nil {
+	if err := r.rows.ReadAhead(aheadLines, aheadBytes); err != nil {
 		return layout{}, err
 	}
-	if !slices.ContainsFunc(r.sample, t.layoutOf(0).hasSeveralValues) {
+	if !slices.ContainsFunc(r.rows.Ahead, t.layoutOf(0).hasSeveralValues) {
 		return layout{}, nil
 	}
 
 	r.detector = newDetector(t, r.form)
-	for _, l := range r.sample {
+	for _, l := range r.rows.Ahead {
 		r.detector.add(l)
 	}
 	column, err := r.detector.column()
@@ -87,82 +85,20 @@ func (r *Reader) findLayout() (layout, error) {
 
 // areGroupedNumbers reports whether most lines are numbers such as 100,001. Their commas do not
 // separate columns.
-func areGroupedNumbers(sample []line) bool {
+func areGroupedNumbers(sample []rowfile.GridLine) bool {
 	count := 0
 	for _, l := range sample {
-		if groupedNumber().MatchString(soleValue(l.text)) {
+		if groupedNumber().MatchString(l.Value()) {
 			count++
 		}
 	}
 	return 2*count > len(sample)
 }
 
-// findTable returns the lines as a table, if a separator splits most of them.
-func findTable(sample []line) (best table, ok bool) {
-	bestScore := 0
-	for _, separator := range separators {
-		var rows [][]string
-		rowsByWidth := map[int]int{}
-		usualWidth := 0
-		for _, l := range sample {
-			row := splitCells(l.text, separator)
-			rows = append(rows, row)
-			if len(row) == 1 {
-				continue
-			}
-			rowsByWidth[len(row)]++
-			if rowsByWidth[len(row)] > rowsByWidth[usualWidth] {
-				usualWidth = len(row)
-			}
-		}
-
-		agreeing := rowsByWidth[usualWidth]
-		if 2*agreeing <= len(sample) {
-			continue
-		}
-
-		rows = slices.DeleteFunc(rows, func(row []string) bool { return len(row) != usualWidth })
-		t := table{separator: separator, rows: rows}
-
-		// Without a frame, a row starts with a bar if its first cell is empty.
-		isFramed := slices.ContainsFunc(sample, func(l line) bool {
-			return l.isUnderlined || strings.HasPrefix(l.text, string(separator)+" ")
-		})
-		if (separator == '|' || separator == '│') && isFramed && !t.hasContent(0) && !t.hasContent(usualWidth-1) {
-			t.first = 1
-		}
-
-		// A separator between values beats one that only ends the lines.
-		score := agreeing + len(sample)*oneIf(len(t.columns()) > 1)
-		if score > bestScore {
-			best = t
-			bestScore = score
-		}
-	}
-
-	return best, bestScore > 0
-}
-
-func (t table) width() int { return len(t.rows[0]) }
-
-// columns returns the indexes of the columns that have content.
-func (t table) columns() (indexes []int) {
-	for column := range t.width() {
-		if t.hasContent(column) {
-			indexes = append(indexes, column)
-		}
-	}
-	return indexes
-}
-
-func (t table) hasContent(column int) bool {
-	return slices.ContainsFunc(t.rows, func(row []string) bool { return row[column] != "" })
-}
-
 // choose returns the layout for a column's name or number.
 func (t table) choose(choice string) (layout, error) {
 	var matches []int
-	for _, row := range t.rows[:min(len(t.rows), maxHeaders)] { // a spreadsheet pads a title to the width of its table
+	for _, row := range t.Rows[:min(len(t.Rows), maxHeaders)] { // a spreadsheet pads a title to the width of its table
 		for column, cell := range row {
 			if strings.EqualFold(cell, choice) && !slices.Contains(matches, column) {
 				matches = append(matches, column)
@@ -171,16 +107,16 @@ func (t table) choose(choice string) (layout, error) {
 	}
 
 	if number, err := strconv.Atoi(choice); err == nil {
-		matches = []int{number - 1 + t.first}
+		matches = []int{number - 1 + t.First}
 	}
-	if len(matches) != 1 || matches[0] < t.first || matches[0] >= t.width()-t.first {
-		return layout{}, fmt.Errorf("--column %s: want the name or the number of one of the columns %s", choice, t.names(t.columns()))
+	if len(matches) != 1 || matches[0] < t.First || matches[0] >= t.Width()-t.First {
+		return layout{}, fmt.Errorf("--column %s: want the name or the number of one of the columns %s", choice, t.names(t.Columns()))
 	}
 	return t.layoutOf(matches[0]), nil
 }
 
 func (t table) layoutOf(column int) layout {
-	return layout{separator: t.separator, width: t.width(), column: column, name: t.names([]int{column})}
+	return layout{separator: t.Separator, width: t.Width(), column: column, name: t.names([]int{column})}
 }
 
 // maxNames limits the columns that a message names.
@@ -190,8 +126,8 @@ const maxNames = 8
 func (t table) names(columns []int) string {
 	var names []string
 	for _, column := range columns[:min(len(columns), maxNames)] {
-		name := strconv.Itoa(column + 1 - t.first)
-		if top := t.rows[0]; top[column] != "" {
+		name := strconv.Itoa(column + 1 - t.First)
+		if top := t.Rows[0]; top[column] != "" {
 			name += fmt.Sprintf(" (%.30q)", top[column])
 		}
 		names = append(names, name)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -162,7 +163,7 @@ func TestIDsDoNotWinAgainstKeysThatStartLate(t *testing.T) {
 	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
 	for _, older := range []string{"", "NULL", `\N`, "0", "-1", "n/a", "999999", "2019/#"} {
 		for _, firstID := range []int{1, 200_000} {
-			file := tableOf("id|invoice_no", sampleLines+1, func(i int) string {
+			file := tableOf("id|invoice_no", rowfile.SampleLines+1, func(i int) string {
 				return fmt.Sprint(firstID+i, "|", strings.ReplaceAll(older, "#", fmt.Sprint(i)))
 			}) + "7|400001\n"
 			_, rows, _ := strings.Cut(file, "\n")
@@ -184,7 +185,7 @@ func TestKeysThatStartBelowTheSample(t *testing.T) {
 
 func TestOnlyAnIntactKeyIsEvidence(t *testing.T) {
 	numbers := client.Keyspace{Alphabet: "0123456789", Length: 6, NoLeadingZero: true}
-	file := tableOf("no,state,items", 2*sampleLines, func(i int) string { return fmt.Sprint(i, ",paid,", i%5) })
+	file := tableOf("no,state,items", 2*rowfile.SampleLines, func(i int) string { return fmt.Sprint(i, ",paid,", i%5) })
 	_, err := read(strings.NewReader(file), numbers, "")
 	check.Contains(t, fmt.Sprint(err), "none of the columns")
 	check.Contains(t, mustRead(t, file+"100000,new,17\n", numbers, "").notes, `are in column 1 ("no")`)
@@ -214,13 +215,16 @@ func TestTheNumberOfAColumnCountsEmptyColumns(t *testing.T) {
 		{"2,,a", "3,001234,a", "2"},
 		{"| 2 |  |", "| 3 | 001234 |", "2"},
 	} {
-		file := strings.Repeat(tt.older+"\n", sampleLines) + tt.last
+		file := strings.Repeat(tt.older+"\n", rowfile.SampleLines) + tt.last
 		check.DeepEqual(t, mustRead(t, file, pins, tt.column).texts(), []string{"001234"})
 	}
 
 	_, err := read(strings.NewReader("1\n2\n3\n"), pins, "2")
 	check.Contains(t, fmt.Sprint(err), "only one column")
 }
+
+// sampleBytes is about what Open reads of a file with long lines.
+const sampleBytes = 1 << 20
 
 // endless repeats a line, and counts the bytes that were read.
 type endless struct {

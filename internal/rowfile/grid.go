@@ -1,0 +1,166 @@
+package rowfile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// maxGridLine is the maximum size of a line of a Grid, whose other cells may be long.
+const maxGridLine = 1 << 20
+
+// Grid reads a list or a table whose names nobody knows, and of which no value may get lost. So it looks for no
+// header, and skips only blank lines and the frames that programs print around rows. It decides nothing
+// about the cells of a line: the caller splits it by a Shape.
+type Grid struct {
+	Ahead []GridLine // read, but not returned yet; the caller may remove lines
+	Empty int        // the rows so far that have separators or quotes, but no value
+
+	records Records
+	wanted  Wanted
+}
+
+// Wanted describes the values that the caller of a Grid looks for.
+type Wanted struct {
+	MayBe  func(cell string) bool // such a line is no frame
+	IsSure func(cell string) bool // such a cell shows that its line is a row
+}
+
+// GridLine is a line, or the lines of a row with a line break in a cell.
+type GridLine struct {
+	Number int
+	Text   string // without its end
+
+	isUnderlined bool // by a rule; only known in Grid.Ahead
+}
+
+// OpenGrid reads the start of a file into Ahead.
+func OpenGrid(r io.Reader, wanted Wanted) (*Grid, error) {
+	text, err := Text(r)
+	if err != nil {
+		return nil, err
+	}
+
+	// Exports that somebody has joined can have line ends of several kinds.
+	g := &Grid{wanted: wanted}
+	g.records.Lines = &Lines{Text: bufio.NewReaderSize(textfile.WithLF(text), maxGridLine)}
+	return g, g.ReadAhead(SampleLines, maxGridLine)
+}
+
+// ReadAhead adds to Ahead until it has a number of lines, or has got a number of bytes more.
+func (g *Grid) ReadAhead(maxLines, maxBytes int) error {
+	for size := 0; len(g.Ahead) < maxLines && size < maxBytes; {
+		next, err := g.scan()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return err
+		}
+
+		g.Ahead = append(g.Ahead, next)
+		size += len(next.Text)
+	}
+	return nil
+}
+
+// Next returns the next line, or io.EOF.
+func (g *Grid) Next() (GridLine, error) {
+	if len(g.Ahead) == 0 {
+		return g.scan()
+	}
+
+	next := g.Ahead[0]
+	g.Ahead = g.Ahead[1:]
+	return next, nil
+}
+
+func (g *Grid) scan() (GridLine, error) {
+	for {
+		first := g.records.Peek(0)
+		switch {
+		case first.Err == ErrLongLine:
+			return GridLine{}, fmt.Errorf("line %d has more than %d bytes: write one value per line", first.Number, maxGridLine)
+		case errors.Is(first.Err, io.ErrUnexpectedEOF):
+			return GridLine{}, errors.New("the compressed file is cut off: copy or export it again")
+		case first.Err != nil:
+			return GridLine{}, first.Err
+		}
+
+		record, count := g.join(first.Text)
+		g.records.Consume(count)
+		line := GridLine{Number: first.Number, Text: strings.TrimSuffix(string(record), "\n")}
+
+		switch value := line.Value(); {
+		case value == "" && line.Text != "":
+			g.Empty++
+		case value == "":
+		case !isFrame(value) || g.wanted.MayBe(value): // a value may consist of hyphens, like a rule
+			line.Text = strings.TrimPrefix(line.Text, "\ufeff")
+			return line, nil
+		case len(g.Ahead) > 0 && !strings.ContainsFunc(value, unicode.IsLetter):
+			g.Ahead[len(g.Ahead)-1].isUnderlined = true
+		}
+	}
+}
+
+// join returns the row that starts with the next line, and its number of lines. It joins the lines of a quoted
+// cell only if they make a row of CSV without any fault, because a stray quote must not hide the rows that follow.
+func (g *Grid) join(first []byte) (record []byte, count int) {
+	if bytes.Count(first, []byte(`"`))%2 == 0 {
+		return first, 1
+	}
+
+	for _, comma := range []byte(",;\t") {
+		d := Dialect{Comma: comma}
+		joined, lines := g.records.PeekRecord(&d)
+		if cells, err := d.strict(joined); err == nil && len(cells) > 1 && !g.areRows(string(joined), string(rune(comma))) {
+			return joined, lines
+		}
+	}
+	return first, 1
+}
+
+// areRows reports whether a later line of a record is as wide as the first, and has a wanted value in the same
+// column. Then the lines are rows of a program that quotes no cell, such as mysql --batch.
+func (g *Grid) areRows(record, comma string) bool {
+	first, rest, _ := strings.Cut(record, "\n")
+	above := strings.Split(first, comma)
+	for line := range strings.Lines(rest) {
+		cells := strings.Split(line, comma)
+		for i, cell := range cells {
+			if len(cells) == len(above) && g.wanted.IsSure(unwrap(above[i])) && g.wanted.IsSure(unwrap(cell)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// footerEnd matches what follows the number of rows. It is strict, because a row can start like a footer.
+const footerEnd = `(, \d+ warnings?)?( in [\d.,]+ ?m?s)?( \([\d., a-z]+\))?\.?`
+
+// frame matches the lines that programs print around rows.
+var frame = lazy.Regexp(`^(` + strings.Join([]string{
+	`[-+=|:,;\s\x{2500}-\x{257f}]+`,             // rules
+	`\(\d+ \pL[\pL ]*\)`,                        // psql and sqlcmd, in any language: (3 rows)
+	`\d+ rows? (selected|returned)` + footerEnd, // sqlplus
+	`(\d+ rows? in|Empty) set` + footerEnd,      // mysql
+	`\pL+ ?: \d+[.,]\d{3} ms( \([\d:., d]+\))?`, // psql's \timing, in any language
+	`Timing is (on|off)\.`,
+	`sep=.?`,  // tells Excel the separator
+	"```\\w*", // Markdown
+}, "|") + `)$`)
+
+// isFrame spares a line with only a word the regular expression.
+func isFrame(value string) bool {
+	isWord := unicode.IsLetter(rune(value[0])) && value[0] < unicode.MaxASCII || unicode.IsDigit(rune(value[0]))
+	return (!isWord || strings.ContainsAny(value, " =")) && frame().MatchString(value)
+}
