@@ -1,7 +1,7 @@
 # Alert rules for Prometheus. They expect the job "kgs" with one instance per node, as in
 # prometheus.yaml, and a scrape interval of at most a minute. docs/reference/metrics.md describes the metrics.
 # Each alert links to its entry in docs/troubleshooting.md, which says what to do.
-# 'kgs status' has a warning with the same name and threshold for most of them; docs/health.md lists those.
+# 'kgs status' has a warning with the same name and threshold for most of them.
 groups:
   - name: kgs
     rules:

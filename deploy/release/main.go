@@ -1,9 +1,15 @@
 // Command release builds the files of a release, and pushes its image. The Makefile runs it:
 //
-//	release all DIR VERSION OS/ARCH...        everything that docs/releases.md lists
+//	release all DIR VERSION OS/ARCH...        everything that docs/install.md lists
 //	release packages DIR VERSION OS/ARCH...   only the archives, the .deb and the .rpm
 //	release push DIR NAME:TAG...              the image that 'release all' has written to DIR
 //	release licenses DIR                      only the licenses, for deploy/Dockerfile
+//
+// To publish a release, push a tag such as v1.2.0 or v1.2.0-rc.1. A workflow then tests, builds
+// and uploads the files, and pushes the image to ghcr.io/kgs-cluster/kgs. GitHub makes a new image
+// private, so after the first release, make it public once in the package's settings. In a private
+// repository, the workflow adds no attestation, because GitHub offers that only with Enterprise
+// Cloud.
 //
 // The files depend only on the source, the version, the time of the commit and the version of
 // Go. So this program writes every archive itself, and takes no time, owner or mode from the

@@ -25,7 +25,7 @@ func TestFilesFollowTheTableOfReleases(t *testing.T) {
 		"cmd/kgs/version.go":                   `comingRelease = "` + coming + `"`,
 		"deploy/release/version.go":            `comingRelease = "` + coming + `"`,
 		"deploy/chart/Chart.yaml":              "version: " + coming + "-dev",
-		"docs/releases.md":                     coming + "-dev+",
+		"docs/install.md":                      coming + "-dev+",
 		"httpapi/python/pyproject.toml":        `version = "` + coming + `.dev0"`,
 		"httpapi/typescript/package.json":      `"version": "` + coming + `-dev"`,
 		"httpapi/typescript/package-lock.json": `"version": "` + coming + `-dev"`,

@@ -54,7 +54,13 @@ var silentFaults = []silentFault{
 	}},
 }
 
-// An exception is what a front cannot avoid. docs/proxies.md explains each. None lets a call fail.
+// An exception is what a front cannot avoid. None lets a call fail. docs/proxies.md says what they mean for
+// an admin.
+//
+// nginx has no health checks, and tests a faulty node with a real request every 10 s. If the client cancels that
+// request, as the clients of kgs do when their attempt at another node succeeds first, nginx uses a frozen node
+// again until the next request times out. That can fail the benchmark. Without TLS on the nodes, nginx notices a
+// frozen node only when a visit times out. Without a majority, visits can wait for nodes that are off.
 type exception struct{ slowCalls, slowVisits, failedVisits bool }
 
 func exceptionOf(front, fault string, nodesHaveTLS bool) exception {
@@ -78,8 +84,21 @@ const (
 )
 
 // TestP9_OneAddress sends the calls of all clients, and visits, through each front while a node has
-// a silent fault. No call may fail, and after noticeTime no visit either. It prints the table of
-// docs/proxies.md.
+// a silent fault. No call may fail, and after noticeTime no visit either. It prints the percentage of calls
+// and of visits that fail or take longer than slowRequest.
+//
+// Half of the visits go to links that were created after the fault. Behind the DNS name, all visitors try the faulty
+// node first, and the TypeScript client gets a list of the nodes. These are the percentages of 'make bench-address'
+// on two cores of a 2 GHz Xeon, with about 200 calls and 350 visits in each cell:
+//
+//	calls / visits           TLS on nodes  off        frozen     cut off   no majority
+//	nginx                    yes           0.5 / 0.3  0.4 / 0.3  0 / 0     - / 0.6
+//	nginx                    no            0 / 0.5    0 / 0.5    0 / 0     - / 0.6
+//	HAProxy, Caddy, Traefik  yes or no     0 / 0      0 / 0      0 / 0     - / 0
+//	TCP balancer             yes           0 / 0      0 / 0      0 / 15.6  - / 0
+//	TCP balancer             no            0 / 0      0 / 0      0 / 16.6  - / 0
+//	DNS name                 yes           0 / 100    0 / 100    0 / 52.1  - / 0
+//	DNS name                 no            0 / 100    0 / 100    0 / 49.6  - / 0
 //
 // KGS_ONE_ADDRESS=test runs it. With KGS_ONE_ADDRESS=bench it runs longer, and also judges the time
 // that requests take.

@@ -88,7 +88,8 @@ func TestGuidePrivateCluster(t *testing.T) {
 	variables := "root='" + root + "' python='" + python + "'\n"
 
 	guide{
-		page:    "docs/guides/private-cluster.md",
+		page:    "docs/install.md",
+		section: `\d+\. `,
 		omit:    missingLanguages(t, root, python),
 		prelude: variables + privateMachines + clientTools + proc.PatientDrill,
 		leaves:  []string{"root@127.0.0.11", "root@127.0.0.12", "root@127.0.0.13"},
@@ -104,9 +105,6 @@ func TestGuidePrivateCluster(t *testing.T) {
 			`\d+ bytes`,
 			`\d+ keys burned, new ones from position \d+ on, \d+ left`,
 			`\b[0-9a-f]{16}\b`, // the cluster's id
-			`leader n\d +term \d+`,
-			`(leader|follower) +https`,
-			`(?m)yes +\d+ .*$`,
 			drillVaries,
 			`log index \d+`,
 			`[1-9]\d* keys used, generated up to position \d+`,

@@ -31,7 +31,7 @@ import (
 // is ready, as if the reader had opened another terminal. All processes end with the test.
 type guide struct {
 	page    string
-	section string   // the heading of the only section that runs; "": the whole page
+	section string   // regular expression for the start of the headings whose sections run; "": the whole page
 	varies  []string // regular expressions for output that differs between runs, such as keys
 	replace []string // pairs of old and new text, for what a test cannot have, such as other machines
 	leaves  []string // what it may create in the clone outside bin, where it could be in the way of the next guide
@@ -128,7 +128,7 @@ func movePorts(text string, free []int) string {
 func (g guide) read(t *testing.T) string {
 	page := readPage(t, g.page)
 	if g.section != "" {
-		page = readSection(t, g.page, g.section)
+		page = sectionsOf(page, regexp.MustCompile("^(?:"+g.section+")"))
 	}
 	if g.detour.page != "" {
 		page = g.detour.insertInto(t, page)
@@ -142,6 +142,16 @@ func (g guide) read(t *testing.T) string {
 		page = section.ReplaceAllString(page, "$1")
 	}
 	return page
+}
+
+// sectionsOf returns the sections of a page whose heading matches.
+func sectionsOf(page string, heading *regexp.Regexp) (text string) {
+	for section := range strings.SplitSeq(page, "\n## ") {
+		if heading.MatchString(section) {
+			text += "\n## " + section
+		}
+	}
+	return text
 }
 
 // insertInto returns the text of a guide with the detour's section in its place.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -109,7 +110,7 @@ curl() { command curl --noproxy '*' --retry 10 "$@"; }
 
 func TestGuideCluster(t *testing.T) {
 	t.Parallel()
-	guide{page: "docs/guides/cluster.md", prelude: patientAdmin}.run(t)
+	guide{page: "docs/operations.md", section: "Rehearse", prelude: patientAdmin}.run(t)
 }
 
 // remoteShell makes each machine a directory in the clone, whose name is that of the login, such as root@machine1.
@@ -158,9 +159,16 @@ func TestGuideShortener(t *testing.T) {
 	for _, id := range []string{"n1", "n2", "n3"} {
 		nodes += " '" + strings.Join(ca.NodeArgs(id), " ") + "'"
 	}
+
+	addedSettings := regexp.MustCompile("(?s)## A public shortener.*?```yaml\n(.*?)```").FindStringSubmatch(readPage(t, "docs/install.md"))
+	if addedSettings == nil {
+		t.Fatal("the page has no settings for a public shortener")
+	}
+
 	guide{
-		page:   "docs/guides/shortener.md",
-		leaves: []string{"trusted.pem", "root@machine1", "root@machine2", "root@machine3"},
+		page:    "docs/install.md",
+		section: `[2-5]\. |A public shortener`,
+		leaves:  []string{"trusted.pem", "root@machine1", "root@machine2", "root@machine3"},
 		prelude: strings.NewReplacer(
 			"{trusted}", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Intermediate.Raw})),
 			"{ca}", flag("--acme-directory")+flag("--acme-ca"),
@@ -168,6 +176,12 @@ func TestGuideShortener(t *testing.T) {
 			"{balancer}", ca.HTTPS.Addr,
 		).Replace(machines),
 		replace: []string{
+			"auth: on\n", "auth: on\n" + addedSettings[1],
+			// On a busy machine, the status can warn of an order that has timed out.
+			"--timeout 1m\nkgs status --check\n", "--timeout 1m\n",
+			"initialized\ncan lose 1 more node\n", "initialized\n",
+
+			"/var/lib/private/kgs-backups", "backups",
 			"$address:8080", "127.0.0.1:$(pick $node 8080 8081 8082)",
 			"$address:9080", "127.0.0.1:$(pick $node 9080 9081 9082)",
 			"10.0.0.1:", "127.0.0.1:",

@@ -90,7 +90,7 @@ func TestTheManualMakesATokenWithOpenSSL(t *testing.T) {
 		t.Skip(err)
 	}
 
-	page := check.Must(os.ReadFile("../../../docs/automation.md"))
+	page := check.Must(os.ReadFile("../../../docs/security.md"))
 	line := string(regexp.MustCompile(`(?m)^echo .*openssl.*`).Find(page))
 	for range 20 { // most secrets have a + or a / in base64
 		token := check.Must(exec.CommandContext(t.Context(), "sh", "-c", line).Output())

@@ -28,16 +28,16 @@ func (g *guest) loadImage() {
 
 func testImage(g *guest) {
 	g.loadImage()
-	start := regexp.MustCompile(`(?m)^docker run (.*\\\n)*.*`).FindString(read(g.t, "docs/releases.md"))
+	start := regexp.MustCompile(`(?m)^docker run (.*\\\n)*.*`).FindString(read(g.t, "docs/install.md"))
 	if start == "" {
-		g.t.Fatal("docs/releases.md has no docker run")
+		g.t.Fatal("docs/install.md has no docker run")
 	}
 	// The page says that the node writes only to its volume.
 	start = strings.NewReplacer("docker run", "docker run --read-only", "bin/release/", "").Replace(start)
 	g.run(start)
 	g.await(healthy + "1")
 	const initialize = "docker exec kgs /kgs cluster init --timeout 1m"
-	check.Contains(g.t, read(g.t, "docs/releases.md"), initialize)
+	check.Contains(g.t, read(g.t, "docs/install.md"), initialize)
 	g.run(patiently(initialize))
 	g.connect("127.0.0.1:8080")
 	g.expect("docker top kgs -o pid,uid", `\s65532$`)

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	privateGuide = "docs/guides/private-cluster.md"
+	privateGuide = "docs/install.md"
 
 	// Step 7 of the guide sends its reader to the programs in this section.
 	programsPage    = "docs/examples/clients.md"
@@ -49,12 +49,10 @@ kgs() {
 
 // A new block of commands needs a place in testServers.
 func TestVMKnowsThePrivateGuide(t *testing.T) {
-	total := 0
 	for i, want := range []int{1, 1, 2, 1, 2, 1, 0, 3, 1, 1, 1} {
 		check.Equal(t, strings.Count(sectionOfStep(t, i+1), "```sh"), want)
-		total += want
 	}
-	check.Equal(t, strings.Count(read(t, privateGuide), "```sh"), total)
+	check.Equal(t, sectionOfStep(t, 12), "")
 	check.Equal(t, len(blocksOf(t, programsPage, "sh")[programsHeading]), 3)
 	commandsOfStep5(t)
 }

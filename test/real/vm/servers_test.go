@@ -46,7 +46,7 @@ func isolateServers(t *testing.T) {
 	runIsolated(t, home, env...)
 }
 
-// testServers follows docs/guides/private-cluster.md on three machines, each with its own kernel, disk and clock.
+// testServers follows docs/install.md on three machines, each with its own kernel, disk and clock.
 // After the installation, each history can run alone.
 //
 // A client takes keys and creates links during each history. It may retry, but no call may fail. Afterwards the

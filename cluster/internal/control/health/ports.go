@@ -28,6 +28,10 @@ const (
 // fail. A stateful firewall does that. The cluster then works until a node restarts, so a closed port is only
 // reported. It has no effect on readiness, requests or leadership.
 //
+// Every 2 s, a node opens a new TCP connection to each member that answers it. The port counts as closed after four
+// failures in a row, which takes up to 10 s, and as open again after one success. The status of the cluster then
+// shows the member as unhealthy, unless only read replicas cannot connect to it.
+//
 // The probes of package lifecycle cannot tell: an idle cluster sends none, and their handshake also
 // fails if the member is only busy.
 type Ports struct {

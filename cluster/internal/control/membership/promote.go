@@ -32,6 +32,9 @@ type applicant struct {
 // Promote gives non-voters a vote once they have caught up and are stable. It judges each
 // answer as it arrives: a busy leader would soon be more than promoteLag ahead of one that had
 // to wait for slower members.
+//
+// A node with a wrong clock gets no vote until its clock is corrected. While a voter is down,
+// however, the node may find out that its clock is wrong only after its promotion.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
 	for range pace.Ticks(ctx, promoteTick) {

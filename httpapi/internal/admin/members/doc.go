@@ -15,7 +15,7 @@
 //     prints a zero that a node of an older release never sent.
 //  4. Test it: the expected answer to GET /v1/cluster in httpapi/server_test.go.
 //  5. Show and document it, if people need it: cmd/kgs/internal/admin/status, httpapi/internal/ui/static/health.js
-//     and docs/health.md.
+//     and docs/operations.md.
 //
 // After step 1, go test ./httpapi ./httpapi/internal/openapi names steps 2 to 4 if they are missing. kgs status
 // --json needs no change. The TypeScript and Python clients do not read the status.

@@ -22,21 +22,46 @@ links through the addresses of --addr, which may be one load balancer, and retri
 clients of kgs do. It causes no fault itself: it names the leader, and you kill that node,
 freeze it or cut it off.
 
-At the end, it checks that no key came twice, and that each address serves every
-acknowledged link with its URL. It names a node that is still down, which is no failure.
-The longest pause is the longest time in which no link could be created at any address.
-The report also counts the requests that took over a second, and the links that an address
-served only after a retry. Neither is a failure.
-
-The exit code is 0 if the leader changed and everything held. It is 2 after a repeated key,
-a lost link, a request that failed despite its retries, or a pause above --max-pause, and
-also if the leader did not change. Ctrl-C ends the drill early, with the same verdict and
-exit code.
-
 The drill is safe in production, and needs the role write. It uses up one key per request,
 and refuses a key space that is redeemable or would lose over 1% of its remaining keys. Its
-links have a tag of their own and an expiry, and get no visits. It deletes them at the end,
-and no others. Webhooks see these links being created and deleted.`
+links have a tag of their own, and count no visits. It deletes them at the end, and no
+others. If the drill is killed, they expire after --duration plus an hour. Webhooks see these
+links being created, with a target below https://kgs.invalid/, and being deleted. A rate
+limit must allow --rate, and five status requests per second.
+
+At the end, the drill checks its keys, and visits its links at each address. To check every
+node's copy, list all nodes in --addr. The exit code is 0 if the leader changed and
+everything held. Ctrl-C or SIGTERM ends the drill early, with the same checks. Each of these
+failures gives exit code 2:
+
+  repeated_key      a key came twice
+  lost_link         an address lacks an acknowledged link, or redirects it elsewhere
+  unchecked_links   a ready address does not answer for some links, or all are down
+  failed_request    a request was refused, got a wrong answer, or failed until --timeout
+  long_pause        the longest pause was above --max-pause
+  no_leader_change  no other node became the leader
+  links_left        the drill could not delete its links; it prints a command that does
+
+The longest pause is the longest time in which no link could be created at any address. It
+includes any stall of your own machine, and can be too high by 80ms, or by 4s at --rate 1.
+
+The report also names the nodes that are still down, and counts slow requests and retried
+visits. These are no failures. A request can take longer than the pause, because it waits up
+to 3s for a silent node, and the drill keeps trying every address. A retried visit would
+have failed or hung in a browser. Behind a TCP balancer, real visitors fail more often,
+because the drill reuses the connections that work.
+
+In a pipeline, cause the fault after the line on stderr that contains "Kill it". The drill
+prints a warning instead if the cluster cannot lose a node, or if only the leader's address
+works. With --json, stdout gets one line with these fields:
+
+  passed, failures (each with code and detail), tag, duration_ms, nodes_down
+  leaders (id, term, and seen_at, which can be over a second after the election)
+  keys_taken, links_created, links_deleted (a lost response can make the last two differ)
+  longest_pause (ms, started_at, and until_end if writes did not resume)
+  slow_requests (those over a second), slowest_request_ms
+  repeated_keys, failed_requests (each with a count, and up to five cases as evidence)
+  addresses (address, served, retried, unchecked, lost_links, down, problem)`
 
 // options are the flags of a drill.
 type options struct {

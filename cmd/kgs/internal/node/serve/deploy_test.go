@@ -311,8 +311,8 @@ func TestPackagedSettings(t *testing.T) {
 // Without a base URL, the short URLs of a cluster have the address of one node.
 func TestGuidesForServersOfferABaseURL(t *testing.T) {
 	setting := regexp.MustCompile(`base-url: https://[\w.]+`)
-	for _, guide := range []string{"private-cluster.md", "shortener.md", "kubernetes.md"} {
-		line := setting.Find(deployed(t, "../docs/guides/"+guide))
+	for _, guide := range []string{"install.md", "guides/kubernetes.md"} {
+		line := setting.Find(deployed(t, "../docs/"+guide))
 		if line == nil {
 			t.Fatalf("%s has no settings with base-url", guide)
 		}
