@@ -5,7 +5,8 @@ replicas: 3
 stopped: false
 
 # Before an upgrade or a rollback, a pod checks that a node can be lost, and that no voter is deleted.
-# To skip that once, use Helm's --no-hooks.
+# To skip that once, use Helm's --no-hooks. Set this to false for tools that can neither run nor skip hooks.
+# A rollback always passes if it changes nothing that Helm last applied to the pods. Edits with kubectl do not count.
 checks: true
 
 image:
@@ -57,7 +58,7 @@ service:
   publishNotReadyAddresses: false
 
 # The controller must talk HTTPS to the Service. Also set base-url and trusted-proxies in settings.
-# The annotation below is for ingress-nginx. For Traefik, see docs/guides/kubernetes.md.
+# The annotation below is for the retired ingress-nginx. For Traefik, see docs/guides/kubernetes.md.
 ingress:
   enabled: false
   className: "" # the default class
@@ -88,6 +89,7 @@ podLabels: {}
 # Give them labels or annotations here, which they get instead of podLabels or podAnnotations. For example:
 #   labels: {sidecar.istio.io/inject: "false"}
 #   annotations: {}
+# They must then reach port 8080 from outside the mesh. A rollback to a revision without them needs --no-hooks.
 commandPods: {}
 
 # kgs does not call the Kubernetes API, so its pods get no token.

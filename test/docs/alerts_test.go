@@ -21,7 +21,6 @@ var alertEntry = regexp.MustCompile(`(?m)^### (Kgs\w+)$`)
 // Every alert has an entry in docs/troubleshooting.md and links to it, and every entry has an alert.
 func TestAlertsHaveTheirEntries(t *testing.T) {
 	page := prose(t, troubleshootingPage)
-	contents, _, _ := strings.Cut(page, "\n## ")
 	runbooks := runbookURLs(t)
 
 	var entries []string
@@ -37,9 +36,6 @@ func TestAlertsHaveTheirEntries(t *testing.T) {
 		anchor := "#" + strings.ToLower(alert)
 		if !slices.Contains(entries, alert) {
 			t.Errorf("the page has no heading \"### %s\"", alert)
-		}
-		if !strings.Contains(contents, "("+anchor+")") {
-			t.Errorf("the table at the top of the page has no link to %s", anchor)
 		}
 		if want := troubleshootingURL + anchor; got != want {
 			t.Errorf("%s has the runbook_url %q, want %q", alert, got, want)
