@@ -87,6 +87,8 @@ func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
 	})
 }
 
+// Leadership moves between the two entries of a removal. The next leader writes the second entry.
+//
 // Leadership moves between the two steps of a removal, and nobody repeats the request.
 func TestTheNextLeaderFinishesARemoval(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {

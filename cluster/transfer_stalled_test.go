@@ -44,6 +44,9 @@ func createApart(t *testing.T, n *cluster.Node, links int) {
 	}
 }
 
+// Raft does not notice a state machine that hangs. The node reports the hang, and no leader transfers leadership to
+// it.
+//
 // Leadership stays where it is, however often an admin asks.
 func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
 	for _, links := range []int{20, 300} {
@@ -75,6 +78,9 @@ func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
 	}
 }
 
+// A leader whose state machine hangs could lead forever without serving. It stops sending heartbeats, so that the
+// others elect a new leader.
+//
 // The transfer comes before anybody can know that the node hangs.
 func TestALeaderThatCannotPassItsBarrierResigns(t *testing.T) {
 	for name, fillQueue := range map[string]bool{"raft runs": false, "raft hangs too": true} {

@@ -102,6 +102,9 @@ func (s *servedLog) repairedWithout(t *testing.T, lost int) *driver {
 	return d
 }
 
+// If a log entry is unreadable, the later entries would get other positions and lease ids than they originally had.
+// The repair keeps the links of those entries, but drops their batches of voucher codes.
+//
 // Each entry of some random logs is lost in turn.
 func TestP1_EntriesBehindAGap(t *testing.T) {
 	t.Parallel()

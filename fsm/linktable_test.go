@@ -167,6 +167,9 @@ func TestCreateLinkWithTakenKey(t *testing.T) {
 	d.refused(pb.Code_KEY_BOUND, taken(digits, keys[0]))
 }
 
+// A caller guesses a key that is leased but not yet in the buffer, and creates a link under it. kgs refuses that
+// link.
+//
 // A client that names a key of a lease that has not reached the leader's buffer can only have guessed it. The
 // key cannot be bound before it has been issued.
 func TestKeyOnItsWayIntoTheBufferIsNotTaken(t *testing.T) {

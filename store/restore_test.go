@@ -88,6 +88,7 @@ func (r *restoreBench) restored(t testing.TB) {
 
 var errReader = errors.New("the peer hung up")
 
+// A failed restore mixes two states (rqlite/rqlite#2759). kgs builds the new state beside the old state.
 func TestRestoreFromFailingReader(t *testing.T) { withBothStreams(t, testRestoreFromFailingReader) }
 
 func testRestoreFromFailingReader(t *testing.T, stream streamer) {

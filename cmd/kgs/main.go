@@ -9,6 +9,7 @@
 //	backup    'kgs snapshot', and a node's scheduled backups
 //	importer  'kgs links import'
 //	exclude   'kgs keys exclude'
+//	redeem    'kgs codes redeem --from-file'
 //	floor     the question before a floor burns keys
 //	status    'kgs cluster status' and 'kgs cluster clock'
 //	drill     'kgs cluster drill'
@@ -24,8 +25,8 @@
 //
 // The others have one task each: bucket accesses S3, geoip finds countries, traces exports
 // spans, memory divides a node's memory, procs sets its GOMAXPROCS, logqueue buffers its log,
-// nodedir protects a data directory, shorturl reads pasted short URLs, and interrupt handles
-// signals. Tests run commands with clitest.
+// nodedir protects a data directory, keyfile reads lists of keys, search finds rare links, and
+// interrupt handles signals. Tests run commands with clitest.
 package main
 
 import (

@@ -10,6 +10,9 @@ import (
 )
 
 // This file decides how long a call waits after a failed attempt. A round is one attempt at each address.
+//
+// After a call has tried each address, it backs off: for up to 50 ms at first, and then twice as long
+// each time, up to 2 s. If all addresses are busy or limit the client, it adds their Retry-After.
 
 const (
 	firstBackoff = 50 * time.Millisecond // after the first round; doubled after each round

@@ -8,6 +8,21 @@ import (
 
 // This file gets a client past a faulty node behind an address, where each new connection may lead
 // to another node: the address is a load balancer for TCP, or a name with several IP addresses.
+//
+// A load balancer, or a name with several IP addresses, may lead to a faulty node several times in a row.
+//
+//   - The first four attempts of a call have "Prefer: require-leader", so a node that is cut off refuses
+//     at once and closes the connection. Once the call has tried each address, its later attempts let the
+//     node wait for a leader, if that wait ends a second before the deadline.
+//   - With only one address, the first four attempts also follow each other without a busy node's Retry-After.
+//   - New connections prefer the IP addresses that have not failed. If the handshakes take over 250 ms, the
+//     Client also dials the next IP address, or its only one again.
+//   - If a hedge succeeds at once at the only address, the Client hedges early for 30 s: up to four times
+//     for a call, each after 200 ms. Slow responses end that. Long calls get no early hedge, because it would
+//     repeat their work. A hedge of a request for several keys would waste keys, so such a request
+//     waits as if there were four addresses.
+//
+// If Config.HTTPClient has a transport, that does the dials and handshakes in its own way.
 
 const (
 	// minSilence is how long a node must be silent before its connections are considered dead. A

@@ -3,15 +3,20 @@
 //
 // Programs should not import this package: its names may change in any release.
 //
-// Every file becomes rows of named cells, by the rule of package rowfile. A column's name or Options.Map
-// gives its meaning; without a name for the targets, they are the only column with URLs. In JSON, each
-// object with a URL is a row. In a text that is no table, each line is a URL. Open decides from the first
-// 1,000 lines. In doubt it refuses the file, with the line, the cause and the option that helps.
+// Package rowfile turns the file into rows of named cells. A column's name, or Options.Map, says what the
+// column means. If no name identifies the column of target URLs, that column is the only one that contains
+// URLs. In JSON, each object with a URL is a row. In a text that is not a table, each line is a URL. Open
+// determines the format from the first 1,000 lines. If the format is ambiguous, Open refuses the file, and
+// names the line, the cause and the option that helps.
 //
-// Every value in a file is imported, or is harmless and its column listed once, or stops its
-// row. Tables and JSON objects take the same way: Fields and products map the names of columns
-// to fields, a draft reads the cells of these columns, and judge looks at all others, for a
-// second target and for the names in risks.
+// No value is dropped silently. Either the value is imported, or it is harmless and its column is reported
+// once as ignored, or its row is refused. Tables and JSON objects go through the same steps:
+//
+//  1. Fields, and the list products for the exports of other shorteners, map the names of columns to the
+//     fields of a link.
+//  2. A draft, which is a row that is being converted, reads the cells of these columns.
+//  3. draft.judge checks all other cells. It looks for a second target URL, and for the names in the list
+//     risks, which are columns that it would be dangerous to ignore.
 //
 // The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets
 // from evaluating the cells of an export.

@@ -1,8 +1,8 @@
-// Package attempt lets the command line see the attempts of the Go client: why a call still waits,
-// and for the drill, which attempt was answered.
+// Package attempt lets the command line observe the Go client's attempts at a call. A command can then tell
+// its user why a call is still waiting, and the drill can tell which attempt got the answer.
 //
-// Package httptrace cannot tell that. It may report several connections for one request, and it
-// does not say which of two overlapping attempts got the response.
+// Package httptrace is not enough for this. It may report several connections for one request, and it does
+// not say which of two overlapping attempts got the response.
 package attempt
 
 import "context"

@@ -1,4 +1,4 @@
-// Package cancelable has forms of time.Sleep and io.Reader that end with a context.
+// Package cancelable has versions of time.Sleep and io.Reader that return early when a context is canceled.
 package cancelable
 
 import (

@@ -1,5 +1,5 @@
-// Package cores tells how many cores kgs can use. No other package asks the machine, so tests can
-// run as on any machine.
+// Package cores reports how many cores kgs can use. All other packages ask this package instead of the
+// runtime, so a test can pretend that the machine has any number of cores.
 package cores
 
 import (

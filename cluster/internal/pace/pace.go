@@ -1,5 +1,5 @@
-// Package pace spaces out what a node repeats: the rounds of its tasks, and the messages in its
-// log.
+// Package pace limits how often a node repeats something. It has tickers for background tasks, and a filter
+// that keeps the same message from flooding the log.
 package pace
 
 import (

@@ -1,11 +1,14 @@
-// Package dedup gives a retried command one effect and one answer. It keeps the tables
-// sessions, requests, idempotency and idempotency_expiry, and counts the idempotency records in
-// the cluster's state.
+// Package dedup makes sure that a retried command takes effect only once, and that each retry gets the same
+// answer. It maintains the tables sessions, requests, idempotency and idempotency_expiry, and counts the
+// idempotency records in the cluster's state.
 //
-// There are two kinds of repetition. A front end retries a command after an election, with the
-// same request id: its session keeps the answer until the front end acknowledges it, and the
-// front end must retry within [SessionIdle]. A client repeats a request with the same
-// idempotency key: a record keeps the answer for [RecordKept].
+// There are two kinds of retry:
+//
+//   - A node forwards a command to the leader again after an election, with the same request id. Each node's
+//     requests belong to a session, which keeps an answer until the node acknowledges it. The node must retry
+//     within [SessionIdle].
+//   - A client repeats a request with the same idempotency key. An idempotency record keeps the answer for
+//     [RecordKept].
 package dedup
 
 import (

@@ -1,7 +1,3 @@
-// Package refusal builds the results of refused commands.
-//
-// The state machine stores a refusal to answer retries, so the text enters the hash chain and must be the
-// same on every node. Changing a text therefore needs a new command set. testdata/texts.txt pins the texts.
 package refusal
 
 import (

@@ -1,9 +1,10 @@
-// Package txn holds what all commands of a log entry share: its position and time, the store's
-// batch, and the row of the cluster's state with the replicated clock and the command set.
+// Package txn holds the context that all commands of one log entry share. That is the entry's index, term and
+// time, the store's batch for its writes, and the row with the cluster's state, which has the replicated
+// clock and the command set.
 //
-// The state machine has one Txn and reuses it for every entry. Each part of the state machine keeps a
-// pointer to it, and only the applying goroutine may use it. The order of writes enters the
-// hash chain, so it must be the same on every replica.
+// The state machine has one Txn, and reuses it for every entry. Each part of the state machine keeps a
+// pointer to the Txn, and only the goroutine that applies entries may use it. The nodes compare their states
+// by a running hash of all writes (the hash chain), so every node must make its writes in the same order.
 package txn
 
 import (

@@ -1,16 +1,18 @@
-// Package router takes a request to the handler of its route, and does what all routes have in
-// common.
+// Package router passes a request to the handler of its route, and does the work that all routes share.
 //
 // Each request passes these steps in order:
 //
-//  1. The path loses the prefix of the base URL, repeated slashes at its start and any attached
-//     text, and selects a [Route].
-//  2. The request gets its id, its span and its deadline. Long paths and headers are refused.
-//  3. Package access checks its token, its role and the rate limit.
-//  4. Unknown and long parameters are refused, and package access determines the domain.
-//  5. The handler runs, in a slot if it is expensive; see package admission. Actions
-//     of admins go to the audit log.
-//  6. An error or a panic becomes a problem: JSON, Shlink's JSON, or a page for browsers.
+//  1. The router cleans the path, and uses it to select a [Route]. Cleaning removes the base URL's prefix,
+//     repeated slashes at the start, and text that another program has appended to a short link.
+//  2. The request gets its id, its tracing span and its deadline. The router refuses paths and headers that
+//     are too long.
+//  3. Package access checks the request's token and role, and the rate limit.
+//  4. The router refuses query parameters that are unknown or too long, and package access determines the
+//     domain.
+//  5. The handler runs. An expensive request first waits for its turn (package admission). Actions of admins
+//     go to the audit log.
+//  6. If the handler fails or panics, the router sends an error response: as JSON, as Shlink's JSON, or as a
+//     page for browsers.
 //  7. Metrics and the debug log record the response.
 package router
 

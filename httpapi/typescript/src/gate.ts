@@ -1,4 +1,4 @@
-// Holds back calls while no node answers. The package comment of the Go client explains the rules.
+// Holds back calls while no node answers. gate.go in the Go client explains the rules.
 
 // All times are in milliseconds.
 const minCalls = 16; // may always run

@@ -2,8 +2,9 @@
 // packed file, the shared strings and the hyperlinks in memory, and limits each of them, so a
 // server can pass it any upload.
 //
-// It uses only archive/zip and encoding/xml. Libraries that stream rows leave out hyperlinks,
-// which come after the rows, or load the whole sheet for them.
+// The package uses only archive/zip and encoding/xml. In a workbook, the hyperlinks come after the rows. So
+// the libraries that stream rows either leave the hyperlinks out, or load the whole sheet into memory to find
+// them.
 package xlsx
 
 import (

@@ -1,8 +1,10 @@
 // Package tagname gives tags that look the same one spelling.
 //
-// A front end cleans a tag before the tag enters the log. The state machine cannot do that, because Unicode
-// tables differ between Go releases, so it stores tags as they come. Links from older releases may therefore
-// have tags that are not clean, and a filter must match both the tag as typed and its clean form.
+// The HTTP layer normalizes a tag before the tag enters the raft log. For example, "sale " becomes "sale".
+// The state machine cannot do this, because Go releases have different Unicode tables, and nodes could get
+// different results. So the state machine stores tags unchanged. Links from older releases may have tags that
+// were never normalized, and a filter must therefore match a tag both as it was typed and in its normalized
+// form.
 package tagname
 
 import (

@@ -23,6 +23,7 @@ func (l hookedLog) StoreLogs(entries []*raft.Log) error {
 	return errors.Join(l.Log.StoreLogs(entries), l.stored())
 }
 
+// A crash interrupts a recovery halfway. kgs stores the recovery's plan first, and the next start completes it.
 func TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries(t *testing.T) {
 	t.Parallel()
 	cfg := stoppedMember(t, "n1", "n2")

@@ -1,17 +1,20 @@
-// Package recovery holds the tools for a node that is not running. Stopped.Recover continues
-// with one node after a majority was lost for good, and repairs the only member of a cluster.
-// Rejoin has a cluster replace a member whose data directory is damaged.
+// Package recovery has the tools that repair a stopped node. Stopped.Recover makes the node the only member
+// of its cluster, after a majority was lost for good. It also repairs the node of a single-node cluster.
+// Rejoin asks a cluster to replace a member whose data directory is damaged.
 //
-// Invariant: a repair removes the evidence of a loss only together with the burn. Otherwise a repair
-// that is interrupted and repeated would find an intact directory, and burn nothing. For example, a
-// missing node.json may be the only sign that the directory is a removed member's. So:
+// If log entries were lost, a repair must burn the keys that those entries may have issued, so that kgs never
+// issues them again. The repair must not remove the evidence of the loss before it has recorded that burn.
+// Otherwise, if the repair were interrupted and repeated, the second run would find an intact directory, and
+// burn nothing. For example, a missing node.json may be the only sign that the directory belongs to a removed
+// member. So:
 //
-//   - A damaged log is replaced in one step, by a log that ends with the recovery (package repair).
-//   - A lost name is written together with a fence, which keeps the node from starting.
-//   - The fence is lifted last, once the log has the recovery.
+//   - A damaged log is replaced in one step, by a log whose last entry is the recovery that burns the keys
+//     (package repair).
+//   - A missing node.json is written together with a fence, a mark that keeps the node from starting.
+//   - The fence is removed last, once the log contains the recovery.
 //
-// Test: TestP1_AnInterruptedRepairStillBurns in test/cluster/recovery. The invariant of Rejoin is in
-// apart.go.
+// Test: TestP1_AnInterruptedRepairStillBurns in test/cluster/recovery. apart.go explains the corresponding
+// rule for Rejoin.
 package recovery
 
 import (

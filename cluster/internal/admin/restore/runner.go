@@ -1,13 +1,13 @@
-// Package restore takes a backup from a client to the point where all nodes switch to it.
+// Package restore runs a restore, from the upload of a backup until all nodes switch to the restored state.
 // Package fsm defines what a restore does, and why it never causes a key to be issued twice.
 //
-// Any node can accept a backup. It verifies the file, records a job, and writes the file to the
-// log in parts. Every node then builds the new state in the background. Whichever node leads
-// proposes the switch when they are ready, or aborts the job.
+// Any node can accept a backup. That node verifies the file, records a restore job, and writes the file to
+// the raft log in parts. Every node then builds the new state in the background. When the nodes are ready,
+// the leader proposes the switch to the new state. If they cannot get ready, the leader aborts the job.
 //
-// A job fails after 10 s if the node with the upload stops while it copies the backup. It also fails if the
-// leader or a majority cannot prepare. If a follower is down, full, or stuck for 10 s, the others switch
-// without it, and it catches up later.
+// If the node that accepted the backup stops while it writes the parts, the job fails after 10 s. The job
+// also fails if the leader or a majority cannot build the new state. If only a follower is down, has a full
+// disk, or is stuck for 10 s, the other nodes switch without it, and that follower catches up later.
 package restore
 
 import (

@@ -11,15 +11,17 @@ import (
 )
 
 const (
-	// noticePeriod is how long before its expiry a token needs a successor. The notice lasts as long
-	// afterwards, so that it does not end at the moment when requests begin to fail. It ends earlier
-	// if a new token or session makes the state machine delete the expired ones.
+	// noticePeriod is how long before a token's expiry the admin is warned. The warning also lasts this long
+	// after the expiry, so that it does not disappear just when requests begin to fail. It disappears earlier
+	// if somebody creates a token or signs in, because the state machine then deletes expired tokens.
 	noticePeriod = 7 * 24 * time.Hour
-	// minLifetime separates the tokens on which programs depend from those that are meant to expire.
+	// minLifetime is the shortest lifetime of a token that gets a warning. A token with a shorter lifetime is
+	// probably meant to expire.
 	minLifetime = 2 * noticePeriod
 )
 
-// Ending returns the tokens that an admin should renew or revoke, the first to expire first.
+// Ending returns the tokens that an admin should renew or revoke, ordered by expiry. These tokens expire soon
+// or have just expired, and no newer token replaces them.
 func (c *Checker) Ending() []fsm.IdentifiedToken {
 	if !c.KnownRequired() {
 		return nil
@@ -27,8 +29,9 @@ func (c *Checker) Ending() []fsm.IdentifiedToken {
 	return findEnding(c.Machine.Tokens(), c.Now())
 }
 
-// purpose is what a token can do, and for whom. A successor has the same one, because a team may
-// give one name to the tokens of several programs.
+// purpose is a token's owner and its rights. A newer token replaces an older one only if both have the same
+// purpose. The name alone is not enough: a team may have two tokens named "shop" for different key spaces,
+// and renewing one of them must not silence the warning about the other.
 type purpose struct {
 	owner    string
 	role     pb.Role
@@ -49,9 +52,10 @@ func purposeOf(token fsm.IdentifiedToken) purpose {
 	}
 }
 
-// findEnding needs all tokens, the oldest first.
+// findEnding implements Ending. all must hold every token, the oldest first. A token counts as replaced if a
+// newer token with the same purpose is valid at least as long. Sessions of people get no warning.
 func findEnding(all []fsm.IdentifiedToken, now time.Time) (ending []fsm.IdentifiedToken) {
-	coveredUntil := map[purpose]int64{} // the last expiry of the newer tokens
+	coveredUntil := map[purpose]int64{} // for each purpose, the latest expiry among the newer tokens
 	for _, token := range slices.Backward(all) {
 		isSession := token.Person != ""
 		purpose := purposeOf(token)
@@ -70,6 +74,7 @@ func findEnding(all []fsm.IdentifiedToken, now time.Time) (ending []fsm.Identifi
 	return ending
 }
 
+// needsNotice reports whether a long-lived token is within noticePeriod of its expiry, before or after it.
 func needsNotice(token fsm.IdentifiedToken, now time.Time) bool {
 	if token.ExpiresAt == 0 {
 		return false

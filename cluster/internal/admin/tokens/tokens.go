@@ -1,5 +1,5 @@
-// Package tokens is a node's work on access tokens, which the state machine stores. Checker
-// checks the token of a request. Admin creates an admin token when there is none. Rule records
+// Package tokens has a node's logic for access tokens; the state machine stores the tokens themselves.
+// Checker checks the token of a request. Admin creates an admin token when the cluster has none. Rule records
 // in the replicated state whether the cluster requires tokens.
 package tokens
 

@@ -1,17 +1,18 @@
-// Package failover starts one election as soon as the leader is gone. It remembers closed
-// connections and the result of its last probe, and only reads the log.
+// Package failover starts an election as soon as the leader is gone, instead of waiting for raft's timeouts.
+// It remembers only which connections were closed and the result of its last probe, and never writes to the
+// log.
 //
-// A process that dies closes its connections and its port, so followers replace it immediately.
-// A machine that vanishes closes neither, and looks like one that has stalled. It counts as
-// gone after one heartbeat timeout of silence. Raft alone would take up to three, and wait for
-// the slowest follower.
+// If the leader's process dies, its connections and its port close, so the followers notice at once. If the
+// leader's machine vanishes, nothing closes, and the leader only falls silent. A silent leader counts as gone
+// after one heartbeat timeout. Raft alone would take up to three timeouts, and would wait for the slowest
+// follower.
 //
-// A follower with either kind of evidence asks the other voters. It starts an election only if
-// a majority of all voters finds the leader gone, so a firewall between two nodes cannot depose
-// a healthy leader. The voter with the longest log goes first, and of equal ones a slow disk
-// goes last. The others follow in turn if it does not win.
+// A follower that finds the leader gone first asks the other voters. It starts an election only if a majority
+// of all voters agrees, so a firewall between two nodes cannot depose a healthy leader. To avoid a split
+// vote, the voters campaign in turn. The voter with the longest log goes first. Among voters with equal logs,
+// a voter with a slow disk goes last.
 //
-// The package also gives elections the time that slow disks need.
+// The package also raises the election timeout if the disks are too slow for an election to finish.
 package failover
 
 import (

@@ -1,19 +1,25 @@
-// Package health defines when a node is healthy (P13). Readiness, the cluster's status,
-// metrics, removals, promotions and transfers all use its checks. Other nodes get the result
-// with this node's status; see peers.Member.
+// Package health defines when a node is healthy (property P13 in docs/testing/README.md). The readiness
+// probe, the cluster's status, the metrics, and the decisions about removals, promotions and leadership
+// transfers all use these checks. Other nodes get the result as part of this node's status (see
+// peers.Member).
 //
-// A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes
-// progress: a follower applies what is committed and can call the leader, and a leader commits.
-// A node that lacks this refuses the requests that another node could serve (outlook.go).
+// A node is healthy if it meets two conditions. First, it has no fault of its own, such as a full disk or a
+// wrong clock. Second, it makes progress: a follower applies the committed entries and can reach the leader,
+// and a leader commits entries. If the cluster works but this node makes no progress, the node refuses
+// requests at once, so that the client can try another node (outlook.go).
 //
-// Besides the Monitor, which makes these checks, Disks reacts to full disks, Delays warns about
-// a slow machine or network, Divergence reports members whose state is wrong, and Ports those that
-// accept no new connections.
+// Monitor makes these checks. In addition:
 //
-// The status of the cluster differs from readiness. A short election makes no node unhealthy there. A node is
-// unhealthy while it stops, or if the answering node cannot reach it, and so is one of two followers that
-// cannot reach each other. A write that takes over a second makes a node unhealthy for the stall timeout,
-// because an election would wait too long for its vote.
+//   - Disks reacts to full disks.
+//   - Delays warns about a slow machine or network.
+//   - Divergence reports members whose state differs from the leader's.
+//   - Ports reports members that accept no new connections.
+//
+// The cluster's status judges a node differently than the readiness probe does. In the status, a short
+// election makes no node unhealthy. But a node is unhealthy there while it shuts down, or if the node that
+// reports the status cannot reach it. If two followers cannot reach each other, one of them is unhealthy. A
+// disk write that takes over a second makes a node unhealthy for the length of the stall timeout, because an
+// election would wait too long for that node's vote.
 package health
 
 import (

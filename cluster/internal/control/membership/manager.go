@@ -1,15 +1,16 @@
 // Package membership decides who is a member of the cluster and who may vote. On the leader, it
 // changes raft's configuration, and the table of nodes through the log.
 //
-// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A
-// member is removed only if a healthy majority remains. The Founder lists the first members,
-// and each Registrar keeps its node's row up to date. The Upgrader enables newer commands once
-// all members support them.
+// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed
+// only if a healthy majority remains. The Founder records the first members of a new cluster. Each node's
+// Registrar keeps that node's row in the table of nodes up to date. The Upgrader switches the cluster to a
+// newer command set once all members support that set.
 //
-// The leader checks and makes one change of the members at a time: two removals that each leave
-// a healthy majority may together leave none. It makes the change only in the term in which it
-// was checked, because another leader may have made changes in between. (Raft could compare the
-// index of the last configuration, but GetConfiguration does not return it.)
+// The leader checks and makes one membership change at a time. For example, if one of four voters is dead,
+// removing either of two healthy voters is safe, but removing both leaves no majority. The leader also makes
+// a change only in the term in which it checked the change, because another leader may have changed the
+// members in between. (Raft could instead compare the index of the last configuration, but GetConfiguration
+// does not return that index.)
 package membership
 
 import (

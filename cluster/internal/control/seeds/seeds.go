@@ -1,11 +1,12 @@
-// Package seeds compares the settings of a node with its cluster (P1, P13).
+// Package seeds notices when a node's settings name nodes of another cluster.
 //
-// The seeds are the addresses in initial-cluster and join. They lead an empty node to its cluster,
-// but never move a node that has data. So nodes that have each started alone stay separate
-// clusters, whatever their settings say later, and separate clusters can issue the same keys.
+// The seeds are the addresses in the settings initial-cluster and join. An empty node uses them to find its
+// cluster, but a node that already has data never moves to another cluster. For example, n1 and n2 each start
+// once as a single-node cluster, and an admin then lists both in initial-cluster. They remain two separate
+// clusters, which can issue the same keys.
 //
-// A [Watcher] therefore asks who answers at each seed that is no member's address. It only reports
-// the result, because it cannot know which cluster has the real data.
+// So a [Watcher] asks which node answers at each seed that is not the address of a member. The Watcher only
+// reports the result, because it cannot know which cluster has the data that the admin wants to keep.
 package seeds
 
 import (

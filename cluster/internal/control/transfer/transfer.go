@@ -1,9 +1,12 @@
-// Package transfer moves leadership to another voter without losing a key.
+// Package transfer moves leadership to another voter without wasting the keys in the leader's buffer.
 //
-// The leader chooses a successor, pauses, returns its buffered keys through the log, and then
-// has raft transfer. If it still leads afterwards, it serves again. A leader that is too sick
-// for that resigns, and returns its keys through its successor. That cannot be the only way: a
-// node that stops may have no successor, or no time to wait for it.
+// Normally the leader chooses a successor, pauses its work, returns its buffered keys with a log entry, and
+// then asks raft to transfer the leadership. If the transfer fails and the node still leads, it resumes its
+// work.
+//
+// A leader that cannot write that entry in time, for example because its disk is slow, resigns first, and
+// returns its keys through the new leader. This is not the normal order, because a node that shuts down may
+// have no successor, or no time to wait for one.
 package transfer
 
 import (

@@ -1,11 +1,11 @@
 // Package upkeep runs the background work of a node.
 //
-// The leader's Tasks are too large for one log entry. Each proposes one short step at a time,
-// and normally leaves half of the time or more to other writes, if there are any. The state
-// machine records their progress, so the next leader continues them.
+// The leader's Tasks are jobs that are too large for one log entry. Each task proposes one short step at a
+// time. If clients are writing, a task normally leaves them at least half of the time. The state machine
+// records each task's progress, so the next leader can continue the task.
 //
-// Every node also limits the size of its log (LogTuner), and records the visits that it saved at
-// its last stop (VisitFiles).
+// Every node also limits the size of its raft log (LogTuner). If a node saved visits in a file when it last
+// stopped, it writes these visits to the log after its start (VisitFiles).
 package upkeep
 
 import (

@@ -21,6 +21,8 @@ func (failingVotes) Set(_, _ []byte) error {
 	return nil
 }
 
+// After it has failed to store a vote, raft never answers the requests in its queues. kgs fails those requests when
+// the node closes.
 func TestCloseEndsTheRequestsThatRaftNeverAnswers(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := raft.DefaultConfig()

@@ -121,6 +121,7 @@ func echo(t *testing.T, a, b net.Conn) {
 	}
 }
 
+// Anyone at raft's port can append entries. Connections need a handshake, and TLS beyond loopback.
 func TestWireRefusal(t *testing.T) {
 	check.Leaks(t)
 	reason := &identity.Refusal{Text: "another cluster"}

@@ -28,6 +28,8 @@ import (
 // the test makes the leader's lease longer than the pause.
 const divergeRounds = 20
 
+// Raft handles heartbeats outside its main loop, so logs can diverge (raft#695). kgs passes heartbeats through the
+// main loop.
 func TestRaftPausedLeaderDoesNotDiverge(t *testing.T) {
 	rounds := uint64(divergeRounds)
 	if testing.Short() {

@@ -323,6 +323,8 @@ func TestRaftLeaderDiskHangs(t *testing.T) {
 	}
 }
 
+// A failed append stalls a follower (raft#612, raft#614). kgs uses its own pipeline instead of raft's.
+//
 // A follower whose disk fails or hangs for a while catches up by itself. With two RPCs in
 // flight, raft's pipeline deadlocks in the first two cases, in 20 and 11 of 20 runs; see
 // AppendEntriesPipeline.

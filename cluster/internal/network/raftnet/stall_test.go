@@ -24,6 +24,8 @@ type oneConn struct {
 
 func (l oneConn) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) { return l.conn, nil }
 
+// A snapshot to a vanished machine blocks replication to that node for hours. kgs gives up if a write takes a
+// minute.
 func TestASnapshotEndsWhenThePeerStopsReading(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		listener, err := memnet.New().Node("a").Listen("a")

@@ -153,6 +153,8 @@ func TestNodeWhoseLogHasLostItsEndDoesNotStart(t *testing.T) {
 	refusesItsLog(t, cfg, "it ends at index")
 }
 
+// Raft does not notice that its store is missing or is a stale copy. At startup, kgs checks the node's files
+// against each other.
 func TestTheIdentityTestifiesToALostLog(t *testing.T) {
 	t.Parallel()
 	for name, openLog := range map[string]func(string) (raftlog.Log, error){"default disk": nil, "own disk": ownLog} {

@@ -1,11 +1,12 @@
-// Package pinned ties a process to the directory that it has opened, whatever is mounted,
-// renamed or linked over its path later. Otherwise a node that started before its volume was
-// mounted would write the files of an empty state into the volume.
+// Package pinned makes a process keep using the directory that it opened, even if somebody later mounts,
+// renames or links another directory at the same path. For example, a node starts before its volume is
+// mounted, and so opens an empty directory. Without this package, the node would write the files of its empty
+// state into the volume once the volume is mounted.
 //
-// On Linux, paths are resolved through /proc/self/fd, which leads to the open directory itself.
-// This works for libraries that take only a path, and costs nothing once a file is open.
-// Without /proc, Path checks the directory at each call instead, which does not cover the time
-// until its result is used.
+// On Linux, the package resolves paths through /proc/self/fd, which leads to the open directory itself. This
+// also works for libraries that accept only a path, and costs nothing once a file is open. Without /proc,
+// Path instead checks at each call that the directory is still the same. That check misses a change between
+// the call and the use of the returned path.
 package pinned
 
 import (

@@ -39,6 +39,8 @@ func writeAll(files vfs.FS, dir string) (err error) {
 	)
 }
 
+// Somebody mounts a volume over the data directory of a running node. The node writes only to the directory that it
+// opened, and exits.
 func TestWritesStayInTheDirectory(t *testing.T) {
 	for _, how := range []string{"rename", "link", "rename without /proc"} {
 		t.Run(how, func(t *testing.T) {

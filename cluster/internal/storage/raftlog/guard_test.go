@@ -291,6 +291,8 @@ func TestGuardCompactionDoesNotHoldUpAppends(t *testing.T) {
 	})
 }
 
+// Raft keeps uncommitted log entries when it installs a snapshot. kgs deletes them.
+//
 // A received snapshot truncates the log, whose entries may never have been committed. They do
 // not reappear, even if storing the first entries after the snapshot fails.
 func TestGuardForgetsWhatASnapshotReplaced(t *testing.T) {

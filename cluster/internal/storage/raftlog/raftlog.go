@@ -1,5 +1,3 @@
-// Package raftlog stores raft's log. It guards the log against a disk that hangs, fails or is full:
-// writes return in time, and the log always contains exactly what raft believes that it contains.
 package raftlog
 
 import (

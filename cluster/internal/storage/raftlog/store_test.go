@@ -95,6 +95,7 @@ func history(t *testing.T) (early, late files, content string) {
 	return early, readFiles(t, dir), logtest.Contents(t, log) + state(t, log)
 }
 
+// bbolt can silently lose its last commit. kgs stores each vote with a checksum and a sequence number.
 func TestALogThatHasLostAPartIsRefusedAndLeftAlone(t *testing.T) {
 	early, late, _ := history(t)
 	_, other, _ := history(t)
@@ -208,6 +209,9 @@ func TestATornWriteIsReportedUntilItIsReplaced(t *testing.T) {
 	}
 }
 
+// A damaged end of the log can look like a write that never completed. The last-write file, raft/last-write,
+// records how far the log was synced.
+//
 // The mark also works in other file systems.
 func TestALostLastSegmentIsNoticed(t *testing.T) {
 	mem := vfs.NewMem()

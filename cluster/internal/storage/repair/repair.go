@@ -1,15 +1,20 @@
-// Package repair rebuilds raft's files for a node whose state is intact, and which has no
-// cluster to copy them from.
+// Package repair rebuilds raft's damaged files for a node that has no other node to copy them from. Normally
+// the node's state must be intact.
 //
-// The state needs nothing of the log up to its own index. So the new files are snapshot metadata at that
-// index, and the readable entries after it. [Examine] collects them in memory and changes nothing. If entries
-// may be missing, the caller appends a recovery, which burns the keys that they may have issued.
-// [Plan.Install] then switches to the new files in one step, so the node never starts from a shorter log
-// without that recovery. The entries behind a missing one do not keep all their effects (gap.go).
+// The state already contains the effects of all log entries up to its own index. So the new files need only
+// snapshot metadata at that index, and the readable entries after that index. A repair has three steps:
 //
-// An empty state replaces a damaged one in the same step, if the log still begins with the
-// cluster's first entry. Otherwise a state with damaged rows can only be kept as it is, for an
-// export of the other rows.
+//  1. [Examine] collects the metadata and the entries in memory, and changes nothing.
+//  2. If entries may be missing, the caller appends a recovery: an entry that burns the keys that the missing
+//     entries may have issued.
+//  3. [Plan.Install] switches to the new files in one step. So the node never starts from a shorter log that
+//     lacks the recovery.
+//
+// The entries that follow a missing entry do not keep all their effects (gap.go).
+//
+// If the state is damaged but the log still begins with the cluster's first entry, step 3 also replaces the
+// state with an empty one, and the node rebuilds it from the log. Otherwise a state with damaged rows cannot
+// be repaired. The node keeps it, so that an admin can export the intact rows.
 package repair
 
 import (

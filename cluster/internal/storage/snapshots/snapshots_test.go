@@ -46,6 +46,8 @@ func TestSnapshotNotesDoNotPileUp(t *testing.T) {
 	}
 }
 
+// Raft panics if a follower accepts a snapshot that is older than its newest one. kgs refuses such a snapshot.
+//
 // The log begins at the newest snapshot, so it does not follow an older one.
 func TestSnapshotOlderThanTheNewestIsRefused(t *testing.T) {
 	r := openReplica(t, t.TempDir())
@@ -208,6 +210,8 @@ func TestSnapshotStreamThatIsNoneIsNotTaken(t *testing.T) {
 	}
 }
 
+// Raft could truncate the log before the state is on disk. kgs flushes the state first.
+//
 // After a crash at any step of receiving and restoring, the snapshots can be opened, and
 // recover restores the newest complete one.
 func TestSnapshotCrashAtEachStep(t *testing.T) {

@@ -137,6 +137,8 @@ func (f crashingFile) Sync() error {
 
 func (f crashingFile) SyncData() error { return f.Sync() }
 
+// raft-wal 0.4.2 can get stuck after a crash between segments. kgs has its own log.
+//
 // After a power loss at any moment, the log is as before the write that was interrupted, or as after it. The same
 // holds if a write failed, and for the next power losses.
 func TestPowerLoss(t *testing.T) {
@@ -263,6 +265,8 @@ func change(random *rand.Rand, l *Log, m *model) (err error, rewrites bool) {
 
 func (m model) String() string { return fmt.Sprintf("%d+%v vote %d", m.first, m.entries, m.vote) }
 
+// Linux reports a failed sync only once. After a failed sync, the process writes nothing more, and exits.
+//
 // After a sync that failed for another reason than a full disk, the disk may lack any data.
 func TestAFailedSyncIsTheLast(t *testing.T) {
 	fs := &crashingFS{MemFS: vfs.NewCrashableMem(), random: rand.New(rand.NewPCG(1, 1)), left: -1}

@@ -1,4 +1,5 @@
-// Package wal stores raft's log and its stable values in one write-ahead log.
+// Package wal stores raft's log in a write-ahead log. It can also store raft's stable values, such as the
+// term and the vote.
 //
 // The log is a sequence of numbered batches in segment files. Each write of raft is one batch,
 // so it costs one write and one sync, and takes effect as a whole or not at all. That includes

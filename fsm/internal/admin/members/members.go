@@ -1,6 +1,6 @@
-// Package members keeps the table nodes: the addresses and data directories of the members, and
-// which nodes are removed or barred. Who votes is part of raft's configuration, not of this
-// table.
+// Package members maintains the table nodes. The table has each member's addresses and the id of its data
+// directory. It also records which nodes were removed, and which of them are barred: they cannot join again
+// until an admin readmits them. The table does not say who votes; raft's configuration does.
 package members
 
 import (

@@ -1,64 +1,57 @@
 // Package keytable moves keys between the tables unused_keys and used_keys, so that no key is issued twice.
 // Start reading at [Tables.Lease].
 //
-// The package also owns the tables keyspaces, skipped_keys, excluded_keys, foreign_keys and quarantine, and
-// assigns the ids of leases and key spaces. It reads the table links to find out whether a key has a short
-// link. It writes to links only to note that a key has a link in a domain other than the default one (see
-// putDomainRow).
-//
-// # Positions and tiers
+// # One lease
 //
 // The tables do not store keys. Each key has a number, its position, from which package [keyspace] computes
-// the key. A row of a table holds a run, which is a range of positions.
+// the key. A row of a table holds a run, which is a range of positions. Suppose that the leader n1 needs
+// 1,000 keys of a new key space:
 //
-// A key space has one tier for each key length. For example, the default key space starts with a tier of
-// 6-character keys, and adds a tier of 7-character keys when it runs out. Each tier has its own permutation,
-// and numbers its positions from 0.
+//  1. The command Generate adds positions to unused_keys, for example 0 to 9,999.
+//  2. The command Lease moves positions 0 to 999 from unused_keys to used_keys, on every node. This
+//     reservation is a lease. No later lease finds these positions unused, which is why no key is issued
+//     twice.
+//  3. n1 computes the 1,000 keys, and keeps them in memory, in its buffer. It hands out 300 of them without
+//     another lease.
+//  4. If n1 stops cleanly, its command Release moves the other 700 positions back to unused_keys. If n1
+//     crashes, the 700 keys are lost: they stay used, and nobody gets them. A lease never expires.
 //
-// To generate positions is to add them to unused_keys. A tier generates its positions in ascending order, and
-// the first position that is not generated yet is its high-water mark. So a position is ungenerated, unused
-// or used:
+// So a position is ungenerated, unused or used. Positions are generated in ascending order, and the first
+// position that is not generated yet is the high-water mark.
 //
-//   - The command Generate turns ungenerated positions into unused ones.
-//   - The command Lease reserves unused positions for the leader to hand out. They are then used.
-//   - The command Release makes leased positions unused again, if the leader never handed out their keys.
-//   - The command ReturnKeys takes keys back from a caller. Their positions become unused 25 hours later.
-//   - A position also becomes used if a user chooses its key as the name of a link.
-//
-// # Leases
-//
-// A lease moves many positions to used_keys at once, and never expires. It takes the lowest unused positions
-// at or above a position called the tier's cursor. A new leader moves the cursor by a random distance. If all
-// nodes were rolled back unnoticed, this jump makes it unlikely that keys repeat (package [jump]).
+// # More about leases
 //
 // The result of a lease is a list of grants: the runs whose keys may be issued. A key that an admin has
 // excluded, or that contains a blocked word, also moves to used_keys, but is not granted. We say that the
 // lease passes over the key.
 //
-// Most leases fill the leader's buffer, the keys that the leader keeps in memory to answer requests. For
-// example, n1 leases positions 0 to 999 and hands out 300 keys. If n1 then stops cleanly, it releases the
-// other 700, which become unused again. If n1 crashes, the 700 keys are lost: they stay used, and nobody gets
-// them. If n1 loses the leadership but keeps running, it can send the release through the new leader. That is
-// called a late release.
-//
 // A direct lease bypasses the buffer, and gives its keys to a single request. Requests for voucher codes use
 // direct leases, and so do requests whose retry must get the same keys.
 //
-// Restoring another cluster's backup changes which key each position stands for. That is safe only if no key
-// was issued yet. But a leader fills its buffer before anybody asks for keys, and the log does not show
-// whether those keys were handed out. So the leader may seal a lease: it promises to hand out none of the
-// keys until it has broken the seal with another log entry (Release with Unseal). A tier with only sealed
-// leases is known to have issued no key.
+// If n1 loses the leadership but keeps running, it can send its release through the new leader. That is
+// called a late release.
+//
+// A lease takes the lowest unused positions at or above a position called the cursor. A new leader moves the
+// cursor by a random distance. If all nodes were rolled back unnoticed, this jump makes it unlikely that keys
+// repeat (package [jump]).
 //
 // # After a key is issued
 //
 // The holder of a key can bind the key, that is, create a link under it. Or the holder can return the key
-// with its receipt, the signed proof that it was given the key (package [receipts]). A returned key waits in
-// quarantine before it becomes unused again.
+// with its receipt, the signed proof that it was given the key (package [receipts]). After the command
+// ReturnKeys, the key waits in quarantine before it becomes unused again.
 //
 // An alias is a name that a user chose for a link. If the alias happens to be a key of a key space, the entry
 // that creates the link claims the key: it moves the position to used_keys, even if the position is not
 // generated yet.
+//
+// # Tiers
+//
+// A key space has one tier for each key length. For example, the default key space starts with a tier of
+// 6-character keys, and adds a tier of 7-character keys when it runs out. Each tier has its own permutation,
+// cursor and high-water mark, and numbers its positions from 0.
+//
+// # Burns
 //
 // If the log has lost entries (package [lostlog]), those entries may have issued keys that look free here.
 // Such keys are burned: they move to used_keys for good. Package [burn] decides how many. If two groups of
@@ -68,7 +61,21 @@
 // Restores and recoveries both burn keys. A restore loads a backup. A recovery restarts the cluster from one
 // node's log, for example after a majority of the nodes is lost.
 //
-// # Types
+// # Seals
+//
+// Restoring another cluster's backup changes which key each position stands for. That is safe only if no key
+// was issued yet. Leaders up to 0.13.0 filled their buffer before anybody asked for keys, so they sealed
+// these leases: they promised to hand out none of the keys until they had broken the seal with another log
+// entry (Release with Unseal). A tier with only sealed leases is known to have issued no key. Today's leaders
+// seal nothing, because they lease nothing before a new cluster's first request. The state machine still
+// applies the seals in older logs.
+//
+// # Types and tables
+//
+// The package also owns the tables keyspaces, skipped_keys, excluded_keys, foreign_keys and quarantine, and
+// assigns the ids of leases and key spaces. It reads the table links to find out whether a key has a short
+// link. It writes to links only to note that a key has a link in a domain other than the default one (see
+// putDomainRow).
 //
 // [Tables] applies the commands, and knows all key spaces. The type tier moves the positions of one tier
 // between the tables. boundKeys knows which keys have had a link. [Spaces] is the copy of the key spaces that

@@ -1,12 +1,3 @@
-// Package spacerow interprets the rows of the table keyspaces.
-//
-// A key space has one tier for each length of its keys, and each tier has one row. The rows share the name of
-// the key space, and a tier with longer keys has a higher id. The first row has the counts for the whole key
-// space, and the last row has the current settings. Package
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] explains the other fields.
-//
-// The package also corrects keys that people have typed. [Folding] converts a key to its canonical case, and
-// [Speller] corrects look-alike characters, such as an O that was typed for a 0.
 package spacerow
 
 import (

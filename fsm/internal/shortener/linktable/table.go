@@ -1,9 +1,3 @@
-// Package linktable applies the commands that create, change, visit and delete links. It keeps
-// the tables links, link_tags, link_expiry and owners, and tells the other parts of the state machine
-// about each change that concerns them.
-//
-// A deleted link leaves a tombstone, so its key gets no new link unless an admin restores one.
-// Only the applying goroutine may use a Table.
 package linktable
 
 import (

@@ -1,13 +1,13 @@
 // Package visittable counts visits. The table link_visits has a row for each link, and a row for the unknown
 // keys of each domain. The table visit_sums has the sums of the links' visits by tag and by domain.
 //
-// These rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and
-// systems. From command set 11 on, each row also has a timeline, from which a [Report] gets its periods and
-// details.
+// The size of these rows is limited: a row keeps only the latest days and hours, and the most frequent
+// referrers, browsers and systems. From command set 11 on, each row also has a timeline (package timeline),
+// from which a [Report] gets its periods and details.
 //
-// Visits of links normally wait in the [Journal] first. The leader moves them to the two tables once a
-// minute, so that the visits of a link share one write. It starts earlier when the traffic drops or the
-// journal reaches 64 MiB.
+// New visits normally wait in a queue, the [Journal]. Once a minute, the leader moves them to the two tables,
+// so that many visits of one link cost only one write. The leader starts earlier when the traffic drops, or
+// when the journal reaches 64 MiB.
 package visittable
 
 import (

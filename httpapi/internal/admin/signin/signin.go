@@ -8,7 +8,7 @@
 //  3. The page calls Finish with the code and the verifier, and gets the token in the body of
 //     the response.
 //
-// So there are no cookies, no URL contains a token, and no node redirects.
+// This design needs no cookies, puts no token into a URL, and lets no node send a redirect.
 package signin
 
 import (

@@ -1,11 +1,14 @@
-// Package warnings lists everything in a cluster that needs a person (P13).
+// Package warnings lists the problems of a cluster that need an admin's attention (property P13 in
+// docs/testing/README.md).
 //
-// [Find] is a pure function of what the nodes know now. It keeps no history, so a warning appears
-// with its cause and goes with the repair. A warning has the name and the threshold of an alert in
-// deploy/prometheus-alerts.yaml, but does not wait as the alert does. alerts_test.go keeps the two
-// in step, and says why each of the other alerts has no warning.
+// [Find] computes the warnings from what the nodes report at this moment. It keeps no history, so a warning
+// appears as soon as its cause does, and disappears as soon as the cause is repaired.
 //
-// Each subject has a file. [List.For] decides what a token may see.
+// Each warning has the same name and threshold as an alert in deploy/prometheus-alerts.yaml. Unlike the
+// alert, the warning does not wait for the problem to persist. alerts_test.go checks that warnings and alerts
+// agree, and explains why some alerts have no warning.
+//
+// The warnings of each subject are in a file of their own. [List.For] decides which warnings a token may see.
 package warnings
 
 import (

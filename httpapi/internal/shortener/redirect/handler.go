@@ -1,16 +1,16 @@
-// Package redirect serves the visitors of short links: the redirect, the preview, the QR code,
-// the form for a password, and problems as pages. It owns the budgets for misses and for wrong
+// Package redirect serves the visitors of short links: the redirect, the preview, the QR code, the password
+// form and the error pages. It also limits how often a visitor may request unknown keys or enter wrong
 // passwords.
 //
-// Its routes need no token, and answer from this node's own state, on followers as well. Short
-// keys can be guessed, and each answer reveals whether a key has a link. So all routes share
-// one lookup, which charges misses to the visitor's address. Previews and QR codes are refused
-// whenever the redirect would be, except for the QR code of a scheduled link. They do not count
-// as visits.
+// These routes need no token, and every node answers them from its own state. Each answer reveals whether a
+// key has a link, so an attacker could use any of the routes to guess keys. Therefore all routes share one
+// lookup, which counts each miss against the visitor's address. Previews and QR codes are refused whenever
+// the redirect would be, except that a link that is not active yet has a QR code. Previews and QR codes do
+// not count as visits.
 //
-// A link is 404 before its not_before, so that its target stays hidden, and 410 once it has
-// expired or reached its visit limit. The log enforces that limit. HEAD counts no visit, and
-// bots use up none.
+// Before its start time (not_before), a link answers 404, so that its target stays hidden. It answers 410
+// once it has expired or reached its visit limit. To keep that limit exact, each visit of such a link goes
+// through the raft log. A HEAD request counts as no visit, and bots do not use up the limit.
 package redirect
 
 import (

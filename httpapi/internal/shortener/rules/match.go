@@ -1,4 +1,5 @@
-// Package rules checks the conditions of redirect rules, and finds the rule for a request.
+// Package rules handles redirect rules, which choose a link's target by conditions such as the visitor's
+// device or country. It validates the conditions, and finds the first rule that a request meets.
 package rules
 
 import (

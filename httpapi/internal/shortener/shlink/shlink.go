@@ -2,12 +2,12 @@
 // has the data for it. It only translates: packages links and domains check and make the
 // changes.
 //
-// Programs written for Shlink only need another base URL. kgs ignores what Shlink ignores. It
-// answers other members and parameters that it cannot honor with invalid-data, and routes that
-// it cannot support with 501 not_supported.
+// A program that was written for Shlink only needs another base URL. kgs ignores the input that Shlink
+// ignores too. If kgs cannot honor any other JSON field or query parameter, it answers with Shlink's error
+// invalid-data. A route that kgs cannot support answers 501 not_supported.
 //
-// Lists are sorted by short code by default. An order without an index reads all matching
-// links, up to 100,000. Pages end with item 10,000.
+// Lists are sorted by short code by default. For a sort order that has no index, the node reads all matching
+// links, up to 100,000. A client can page through at most the first 10,000 items of a list.
 package shlink
 
 import (

@@ -1,7 +1,10 @@
-// Package conns manages the client connections of an http.Server. [Limit] bounds their number
-// and makes their deadlines cheap. [Streams] bounds the memory of their HTTP/2 requests. [Drain]
-// announces a shutdown, and [AwaitBacklog] and [Tracker] let connections finish during it. The
-// server must use [Tracker.Track] and [WithConn] as its hooks.
+// Package conns manages the client connections of an http.Server.
+//
+//   - [Limit] limits the number of connections, and makes it cheap to set their deadlines.
+//   - [Streams] limits the memory that HTTP/2 requests use.
+//   - [Drain] announces a shutdown. [AwaitBacklog] and [Tracker] let connections finish during the shutdown.
+//
+// The server must use [Tracker.Track] and [WithConn] as its hooks.
 package conns
 
 import (

@@ -1,7 +1,7 @@
-// Package limits keeps the budgets that share a node between its clients: requests per second
-// ([Rate]), requests at a time ([Slots]), memory ([Budget]) and time for password hashes
-// ([Hashing]). They are in memory and apply to each node separately. The callers decide what to
-// charge, and to which [Client].
+// Package limits keeps one client from using up a node's resources. It limits requests per second ([Rate]),
+// concurrent requests ([Slots]), memory ([Budget]) and the time for password hashes ([Hashing]). The limits
+// are kept in memory, and apply to each node separately. The calling package decides what counts against a
+// limit, and for which [Client].
 package limits
 
 import (

@@ -1,6 +1,6 @@
-// Package paths says what the path of a request means: which paths belong to the service
-// itself, which can be the key of a link, and which key a visitor meant if another program has
-// attached text to the link.
+// Package paths interprets the path of a request. It knows which paths belong to kgs itself, such as
+// /v1/keys, and which paths can be the key of a link. It also finds the key that a visitor meant if another
+// program has appended text to a short link, such as the punctuation after it.
 package paths
 
 import "strings"

@@ -1,9 +1,9 @@
 // Package problem defines the errors that clients see (RFC 9457).
 //
-// A [Kind] has the status and the error code that clients rely on. Handlers refuse a request with
-// [Kind.Errorf], and return the errors of the node as they are; [From] finds the kind of those
-// in one table. A problem with one field begins with [Field]. docs/CONTRIBUTING.md has the steps
-// for a new kind.
+// A [Kind] has the HTTP status and the error code that clients rely on. A handler refuses a request with
+// [Kind.Errorf], or with [Field] if one field of the request is wrong. A handler returns the node's errors
+// unchanged, and [From] looks up their kind in a table. The comment of package fsm/internal/refusal has the
+// steps for adding a kind.
 package problem
 
 import (

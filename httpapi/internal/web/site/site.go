@@ -1,6 +1,6 @@
-// Package site knows the addresses at both ends of a request: the hosts and short URLs of this
-// service, and where a client really is, behind any trusted proxies. It reads the domains and
-// the members of the cluster, and changes nothing.
+// Package site knows the addresses at both ends of a request. For this service, it knows the host names and
+// builds the short URLs. For the client, it finds the real address behind any trusted proxies. The package
+// reads the cluster's domains and members, and changes nothing.
 package site
 
 import (

@@ -1,6 +1,6 @@
-// Package stream owns the open streams of server-sent events. It bounds their number, keeps
-// them alive, and ends them with their token or the server. The handlers decide what a stream
-// contains.
+// Package stream manages the open streams of server-sent events. It limits their number and keeps them alive.
+// It ends a stream when the stream's token is no longer valid, or when the server stops. The handlers decide
+// what a stream contains.
 package stream
 
 import (

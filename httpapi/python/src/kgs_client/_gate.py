@@ -1,4 +1,4 @@
-"""Holds back calls while no node answers. The package comment of the Go client explains the rules."""
+"""Holds back calls while no node answers. gate.go in the Go client explains the rules."""
 
 import math
 import sys

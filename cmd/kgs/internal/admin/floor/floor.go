@@ -1,4 +1,5 @@
-// Package floor tells a person how many keys the floor of a key space would burn, and asks.
+// Package floor asks an admin to confirm a key space's floor. A floor is a position below which kgs burns all
+// free keys, so that they are never issued. The question shows how many keys the floor would burn.
 package floor
 
 import (

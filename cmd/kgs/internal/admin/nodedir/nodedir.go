@@ -1,5 +1,5 @@
-// Package nodedir looks after a node's data directory from the outside: the permissions and the
-// owner of its files, and the pid file. Package cluster owns their content.
+// Package nodedir manages the permissions and the owner of the files in a node's data directory, and the
+// node's pid file. Package cluster is responsible for the node's data in those files.
 package nodedir
 
 import (

@@ -1,7 +1,9 @@
-// Package redeem is 'kgs codes redeem --from-file'. It redeems the codes of a file under their references, many
-// at a time, and reports the refused rows in the order of the file.
+// Package redeem is 'kgs codes redeem --from-file'. Each row of the file has a voucher code and a reference,
+// such as an order id. The command redeems many rows concurrently, and reports the refused rows in the order
+// of the file.
 //
-// A reference redeems its code only once, so the command can always be repeated.
+// Redeeming a code again with the same reference has no further effect, so it is always safe to repeat the
+// command.
 package redeem
 
 import (

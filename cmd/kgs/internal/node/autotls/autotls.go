@@ -1,17 +1,19 @@
-// Package autotls gets certificates from an ACME CA, renews them, and serves them.
+// Package autotls gets TLS certificates from an ACME certificate authority (CA) such as Let's Encrypt, renews
+// them, and serves them.
 //
-// Everything lasting is in the replicated state. Each node with ACME settings stores them
-// there, so all nodes agree on the CA and on the names. A node that finds work takes the lock
-// of the certificates, and orders one at a time. It stores each challenge before the CA looks
-// for it, so any node can answer. Handshakes read only the node's own state.
+// All durable data is in the replicated state. Each node that has ACME settings stores those settings in the
+// state, so all nodes agree on the CA and on the host names. When a certificate is missing or due for
+// renewal, one node takes a cluster-wide lock, and orders one certificate at a time. That node stores each
+// challenge in the state before the CA asks for it, so any node can answer the CA. A TLS handshake reads only
+// the node's own copy of the state.
 //
-// Package certmagic speaks to the CA, and keeps its accounts and challenges in the state. It
-// does not manage the certificates: it would write a key and its certificate separately, and
-// keep its back-off in the memory of one node.
+// The library certmagic talks to the CA, and keeps its accounts and challenges in the state. We do not let
+// certmagic manage the certificates, for two reasons: it would write a private key and its certificate
+// separately, and it would keep its backoff in the memory of one node.
 //
-// Each name has its own wait after a failure, which delays no other name. The base URL and renewals go first,
-// and a node sends at most 10 orders in 10 seconds. If the ordering node dies, another takes over after 10
-// seconds.
+// Each host name has its own backoff after a failure, so a failing name delays no other name. The base URL's
+// name and renewals are ordered first, and a node sends at most 10 orders in 10 seconds. If the ordering node
+// dies, another node takes over after 10 seconds.
 package autotls
 
 import (

@@ -1,6 +1,6 @@
-// Package dev is 'kgs dev': it runs a cluster on this machine, with one process of 'kgs serve'
-// for each node, and restarts nodes that die. It knows them only by their flags, logs and HTTP
-// API.
+// Package dev is 'kgs dev'. It runs a cluster on this machine, with one 'kgs serve' process for each node,
+// and restarts any node that dies. It controls the nodes only from outside: it sets their flags, reads their
+// logs and calls their HTTP API.
 package dev
 
 import (

@@ -1,8 +1,8 @@
 // Package geoip finds the country of an IP address in a file of the MaxMind DB format.
 //
-// The file is copied to memory: a mapped file would crash the process when somebody overwrites
-// it. All its records are decoded before it is used. That finds damage early, and lookups need
-// not allocate.
+// The package copies the file into memory instead of mapping it, because the process would crash if somebody
+// overwrote a mapped file. It also decodes all records when it loads the file. So it finds damage early, and
+// a lookup allocates no memory.
 package geoip
 
 import (

@@ -1,9 +1,11 @@
-// Package logqueue keeps a node running while nobody reads its log.
+// Package logqueue keeps a node running when its log output blocks, for example because the log collector has
+// stalled.
 //
-// A write to a full pipe blocks, and raft logs from the goroutines that elect and replicate. So
-// without a queue, a stalled log collector would stall the node.
+// A write to a full pipe blocks, and raft logs from the goroutines that run elections and replication. So
+// without a queue between them and the pipe, a stalled collector would stall the node.
 //
-// A crash or a second signal loses the queue. A panic bypasses it, and hangs until its trace is read.
+// The queued lines are lost if the process crashes, or if a second signal ends it at once. A panic writes its
+// stack trace directly to the output, so the process hangs until somebody reads the trace.
 package logqueue
 
 import (

@@ -1,5 +1,5 @@
-// Package memory decides how much memory a node may use, divides it among the caches, and makes
-// the garbage collector keep to it.
+// Package memory decides how much memory a node may use. It divides this budget among the node's caches, and
+// configures the garbage collector to stay within the budget.
 package memory
 
 import (

@@ -1,10 +1,10 @@
 // Package serve is 'kgs serve': it turns settings into a running node and its HTTP server, and
 // stops both in order.
 //
-// It owns what belongs to the process rather than to the node: signals, the reload of settings,
-// certificates and countries, notifications for systemd, the log, the Go runtime, and the restart
-// after a full disk. 'kgs config print' lives here too, because it must check the settings
-// exactly as a start does.
+// The package handles everything that concerns the process rather than the node: signals, notifications to
+// systemd, the log, the Go runtime, and the restart after a full disk. It also reloads the settings, the
+// certificates and the GeoIP file. 'kgs config print' is here too, because that command must check the
+// settings exactly as a start does.
 package serve
 
 import (

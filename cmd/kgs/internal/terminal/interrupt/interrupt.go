@@ -1,9 +1,9 @@
-// Package interrupt turns the signals that end a command into the end of a context, so that the
-// command can clean up and say how far it got.
+// Package interrupt cancels a context when a signal such as Ctrl-C arrives. A command can then clean up, and
+// report how far it got.
 //
-// It catches SIGHUP from the start of the process. To a node, that signal means that it should
-// reload its settings, and must not end it while it starts. Go initializes packages in the
-// order of their imports, and this package has few, so it runs long before main.
+// The package also catches SIGHUP from the very start of the process. SIGHUP tells a node to reload its
+// settings, but by default it would kill a node that is still starting. Go initializes a package as soon as
+// its imports are initialized. This package has few imports, so it catches the signal long before main runs.
 package interrupt
 
 import (

@@ -1,7 +1,7 @@
 // Package settings fills flags from the command line, the environment (KGS_NODE_ID for
 // --node-id) and a configuration file, in this order of precedence. It records the source of
-// each value, so that an error can name a setting as the user wrote it. A text means the same
-// in all three places.
+// each value, so that an error can name a setting as the user wrote it. A value is parsed in the
+// same way in all three places.
 package settings
 
 import (
