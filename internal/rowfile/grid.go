@@ -161,6 +161,5 @@ var frame = lazy.Regexp(`^(` + strings.Join([]string{
 
 // isFrame spares a line with only a word the regular expression.
 func isFrame(value string) bool {
-	isWord := unicode.IsLetter(rune(value[0])) && value[0] < unicode.MaxASCII || unicode.IsDigit(rune(value[0]))
-	return (!isWord || strings.ContainsAny(value, " =")) && frame().MatchString(value)
+	return (!isAlphanumeric(value[0]) || strings.ContainsAny(value, " =")) && frame().MatchString(value)
 }

@@ -70,6 +70,7 @@ func TestFaultsNameTheirLineAndCause(t *testing.T) {
 		"code\nM\xfcller\n":                             "line 2 is not valid UTF-8",
 		strings.Repeat("A\n", SampleLines+1) + "\xfc\n": "1001 A; line 1002 is not valid UTF-8",
 		`[{"code":"A"},`:                                "1 A/; line 1: invalid JSON",
+		"<html><p>code</p>":                             "an HTML page",
 		"%PDF-1.7":                                      "a PDF document",
 		"\n \n":                                         "the file is empty",
 		workbook(sheet, sheet):                          "2 sheets with data",
@@ -90,5 +91,12 @@ func TestCheckEncoding(t *testing.T) {
 		if err := CheckEncoding(strings.NewReader(text + "\n\xe9\n")); err == nil || !strings.Contains(err.Error(), "line 2") {
 			t.Errorf(`%d: got %v, want an error with "line 2"`, shift, err)
 		}
+	}
+}
+
+func TestWordsOfAWorkbook(t *testing.T) {
+	words, err := Words(strings.NewReader(workbook(xlsxtest.Sheet{Name: "A", Rows: xlsxtest.Rows("darn", "heck|drat")})))
+	if got := strings.Join(words, " "); err != nil || got != "darn heck drat" {
+		t.Errorf("got %q, %v; want the three words", got, err)
 	}
 }

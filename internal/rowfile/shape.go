@@ -77,6 +77,9 @@ func (s Shape) hasContent(column int) bool {
 
 // Value returns a line as a single value, without the empty cells around it.
 func (l GridLine) Value() string {
+	if l.Text != "" && isAlphanumeric(l.Text[0]) && isAlphanumeric(l.Text[len(l.Text)-1]) { // as in most lines of a list
+		return l.Text
+	}
 	return unwrap(strings.TrimFunc(l.Text, func(c rune) bool { return strings.ContainsRune(gridSeparators, c) || isWrapping(c) }))
 }
 
@@ -113,4 +116,8 @@ func unwrap(cell string) string {
 		return strings.TrimFunc(cell[1:], isWrapping)
 	}
 	return cell
+}
+
+func isAlphanumeric(b byte) bool {
+	return '0' <= b && b <= '9' || 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z'
 }
