@@ -88,8 +88,14 @@ func (a *Aliases) Release(row Row) bool {
 
 // claimOf returns the name of a row's link, its hash, and the claim of the row.
 func claimOf(row Row) (name string, id uint64, c claim) {
+	name, id = nameOf(row)
+	return name, id, claim{row.Line, hashLink(row.Link)}
+}
+
+// nameOf returns the name of a row's link, and its hash.
+func nameOf(row Row) (name string, id uint64) {
 	name = client.Link{Domain: storedDomain(strings.ToLower(row.Link.Domain)), Key: row.Link.Alias}.Name()
-	return name, maphash.String(hashSeed, name), claim{row.Line, hashLink(row.Link)}
+	return name, maphash.String(hashSeed, name)
 }
 
 func (a *Aliases) holder(id uint64) claim { return cmp.Or(a.recent[id], a.older[id]) }

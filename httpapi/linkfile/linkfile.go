@@ -130,15 +130,15 @@ type File struct {
 	links int        // rows without a fault
 	sheet *sheetText // nil unless the file is a workbook
 
-	row Row // the last one that was read
+	row        Row // the last one that was read
+	successors successors
 }
 
 // ErrNoLinks means that the file has no rows.
 var ErrNoLinks = errors.New("the file has no links")
 
-// Next returns the next row, or io.EOF after the last one. After any other error, nothing more
-// can be read. If the file has no rows, the error is ErrNoLinks.
-func (f *File) Next() (row Row, err error) {
+// readRow is Next without regard to the rows that follow.
+func (f *File) readRow() (row Row, err error) {
 	m := f.m
 	err = f.read()
 	row = f.row
