@@ -170,7 +170,7 @@ func TestDocumentedSharesOfBurnedKeys(t *testing.T) {
 		return j.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true, Disasters: true})
 	}
 
-	const page, help = "../docs/recovery-details.md", "../docs/reference/commands.md"
+	const page, help = "../docs/recovery.md", "../docs/reference/commands.md"
 	wantIn(page, fmt.Sprintf("own backup | up to %.2f %% | up to %.0f %% |", burnedPercent(t, large, true, restore), burnedPercent(t, small, true, restore)))
 	for _, space := range []keyspace.Space{small, largestSmall} {
 		for _, event := range []func(*jumper) *pb.Result{recovered, disastrousRestore} {

@@ -100,7 +100,7 @@ because spent codes may be valid again. To resume redeeming, stop your shop, and
      'kgs codes redeem --from-file FILE'. Resume paused batches for this step.
   6. Start the shop.
 
-docs/resume-redeeming.md has the commands.`,
+docs/recovery.md#resume-redeeming has the commands.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt
   kgs keyspace update pins --retired

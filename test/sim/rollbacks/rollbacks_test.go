@@ -55,7 +55,7 @@ func TestAllDisksAreRolledBack(t *testing.T) {
 
 // Each pair of forks is a lost history with one election and the history that replaces it. The chance that they share
 // a key depends only on the keys of a term in relation to the size of the key space, so a small one stands in for the
-// default one of docs/recovery-details.md.
+// default one in the table of package jump.
 func TestRateOfRepeatedKeys(t *testing.T) {
 	const digits, size, defaultSize = 8, 1e8, 56_800_235_584
 	forks := 50

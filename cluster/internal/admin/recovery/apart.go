@@ -39,6 +39,10 @@ import (
 // report: after a majority was rolled back, an intact follower can look just like such a copy, although only
 // that follower knows the keys that were issued before the rollback.
 //
+// For example, a caller takes 50,000 keys, an admin takes a snapshot of a follower's VM, and the caller returns
+// the keys. If the follower later rejoins from that snapshot and reports, the cluster can burn all 50,000. Such
+// a needless report suspends the redemptions of a key space only if an admin once had to repeat over 10,000.
+//
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.
 

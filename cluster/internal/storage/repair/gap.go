@@ -19,7 +19,14 @@ import (
 //
 // The log has commands, but not their results. A command that was refused at the time should not
 // succeed now, and later commands often show that it was refused. The state machine cannot look
-// ahead, so the repair does.
+// ahead, so the repair does. Some results still change:
+//
+//   - A lost entry gave Ann the alias "sale", as a link or as a key, and Bob's later request for "sale" was
+//     refused. After the repair, Bob has the link.
+//   - A lost entry created a link, and the log also has a retry of that request. After the repair, the retry
+//     creates the link under a different key, which another caller may hold.
+//   - Later batches of voucher codes are lost, because the log records only the size of a batch, and its codes
+//     depend on the entries before it.
 
 // Gap is a range of log entries that cannot be read.
 type Gap struct {

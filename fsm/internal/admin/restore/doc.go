@@ -81,4 +81,9 @@
 // keeps its key spaces, voucher codes and high-water marks, and adds the key spaces and tiers that only the
 // backup has. The safety margin then counts from the backup's high-water mark, not from B's. The restore is
 // refused if A and B have each added a key space or a tier that the other lacks.
+//
+// So the margins of several related backups do not add up: only the highest one counts. Each further restore
+// also burns the keys that B has generated but not issued, about 1 % of a small key space. Keys that only a
+// newer backup has issued count as burned. A key space that B already has keeps its settings, and an issued
+// voucher code stays valid even if another backup excludes it.
 package restore

@@ -14,6 +14,16 @@
 // 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the current
 // length, the burn continues among the keys of the next length, even if the key space gets those only later.
 //
+// As an example of a disaster, take a key space of a million keys that has issued 200,000. A recovery burns:
+//
+//   - 100,000 keys, a tenth of the key space, which the lost nodes may have issued without the survivor's
+//     knowledge. With blocked words, their leaders stepped over some keys, so this becomes 111,111.
+//   - 50,000 keys, because a lost leader may have jumped over 5 % of the key space.
+//   - Up to 60,000 keys that the survivor knows as generated but unused: 10,000 that were ready for the next
+//     lease, and 50,000 that earlier leaders had jumped over.
+//
+// So 590,000 to 650,000 of the 800,000 remaining keys are left.
+//
 // Invariant: the limit also covers the keys that kgs skipped while it issued keys. For example, if kgs issued
 // 1,000 keys and skipped 30 along the way, a limit of 1,000 would be 30 too low. So the limit is raised for
 // four kinds of skipped keys:

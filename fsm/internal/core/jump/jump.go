@@ -13,6 +13,24 @@
 // those entries may have issued. If jumps only went forward, enough elections could have reached any
 // position, and all keys would have to be discarded. So jumps wrap around within the lowest free positions,
 // called the [Ring]. The ring holds 5 % of all positions, but at most 50 billion ([Range]).
+//
+// # The chance of a repeat
+//
+// A term is the time from one election to the next. This is the chance that one term after a rollback repeats a
+// key of one term that the rollback erased, as TestRateOfRepeatedKeys in test/sim/rollbacks measures it:
+//
+//	keys per term  in "default"   in 100 million keys  in 34 million keys
+//	1,000          under 0.001 %  0.04 %               0.13 %
+//	10,000         under 0.001 %  0.4 %                1.2 %
+//	100,000        0.006 %        4 %                  12 %
+//	1 million      0.07 %         36 %                 84 %
+//
+// For several terms, multiply the chance by the number of erased terms and by the number of new terms. For
+// example, two erased terms and three new terms make the chance six times as high.
+//
+// Jumps help less if the key space is nearly full, if over 40,000 aliases have the form of a generated key, or if
+// the unused keys are widely scattered. After a handover, the new leader normally jumps only in the key spaces
+// that the previous leader did not use.
 package jump
 
 import "math"
