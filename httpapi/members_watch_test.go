@@ -139,6 +139,12 @@ func TestWatch(t *testing.T) {
 		if quiet := first.until(":", ""); len(quiet) > 1 {
 			t.Errorf("before the heartbeat: %q", quiet)
 		}
+
+		// The web UI takes a few seconds of silence for a hung node.
+		lastBeat := time.Now() // virtual time
+		first.until(":", "")
+		check.Equal(t, time.Since(lastBeat), time.Second)
+
 		second := openStream(t, client, address) // also starts with the complete data
 		second.until("data: ", `"term":4`)
 		node.set(func() { node.status.Leader = "" })

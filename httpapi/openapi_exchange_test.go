@@ -288,13 +288,13 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 }
 
 // fitted returns the operation with an example that a stockedNode accepts. The examples tell one story, so some
-// create what others read, and all paths name the same key space.
+// create what others read or delete.
 func (o operation) fitted() operation {
 	switch o.OperationID {
 	case "addDomain", "createKeyspace", "createLink":
 		o.body = strings.NewReplacer("go.example.com", "new.example", "vouchers", "new", "V-", "N-", "go-doc", "new").Replace(o.body)
-	case "listCodes", "listLabels", "listRedemptions", "listTakes", "updateTake":
-		o.target = strings.Replace(o.target, "/default/", "/vouchers/", 1)
+	case "deleteLink":
+		o.target = strings.Replace(o.target, "go-home", "go-doc", 1)
 	}
 	return o
 }

@@ -150,7 +150,7 @@ var ruleNames = []string{"source", "sourceurl", "from", "regex"}
 
 // derivedNames are members of a kgs link that follow from the others, or mean nothing in
 // another cluster.
-var derivedNames = []string{"version", "visitsleft", "deletesat"}
+var derivedNames = []string{"version", "visitsleft", "deletesat", "peoplevisits"}
 
 // exportNames are columns of an export of kgs that people do not type beside a key.
 var exportNames = []string{"short_url", "created_at", "updated_at", "total_visits", "has_password", "password_hash", "created_by"}
@@ -158,4 +158,4 @@ var exportNames = []string{"short_url", "created_at", "updated_at", "total_visit
 // ownMembers are the members of a kgs link in JSON.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
 	"rules", "password", "password_hash", "has_password", "key", "domain", "short_url", "created_at", "updated_at", "visits",
-	"visits_left", "total_visits", "owner", "created_by", "updated_by", "version", "paused", "deletes_at", "ttl", "keyspace"}
+	"visits_left", "total_visits", "people_visits", "owner", "created_by", "updated_by", "version", "paused", "deletes_at", "ttl", "keyspace"}

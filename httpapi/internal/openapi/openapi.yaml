@@ -248,7 +248,7 @@ paths:
       tags: [codes]
       operationId: listTakes
       summary: List the batches of codes of a redeemable key space
-      parameters: [KeyspaceName, Limit, PageCursor, WithLabel, TakeOrder, Consistency]
+      parameters: [VoucherSpace, Limit, PageCursor, WithLabel, TakeOrder, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -266,7 +266,7 @@ paths:
         The expiry must be in the future, and after the start. A start in the future pauses the batch.
         Codes that have expired become valid again, unless they are redeemed or revoked.
         A batch that was revoked as a whole is refused with `code_revoked`.
-      parameters: [KeyspaceName, TakeID, Idempotency-Key]
+      parameters: [VoucherSpace, TakeID, Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, take_not_found, code_revoked, invalid_times, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -283,7 +283,7 @@ paths:
       operationId: listLabels
       summary: Count codes by label
       description: Takes without a label count under the empty one.
-      parameters: [KeyspaceName, Limit, PageCursor, Consistency]
+      parameters: [VoucherSpace, Limit, PageCursor, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -301,7 +301,7 @@ paths:
 
         For each page, kgs examines about 20,000 codes and batches. Each page shows the states at the moment when it is read, so a batch that is
         issued meanwhile may be missing, or appear in part.
-      parameters: [KeyspaceName, CodeLimit, PageCursor, OfTake, WithLabel, InState, Consistency]
+      parameters: [VoucherSpace, CodeLimit, PageCursor, OfTake, WithLabel, InState, Consistency]
       x-codes: [keyspace_not_found, not_redeemable, take_not_found, upgrade_pending]
       responses:
         '200':
@@ -314,7 +314,7 @@ paths:
       operationId: listRedemptions
       summary: List redemptions
       description: 'The oldest comes first, and undone ones are included. A CSV file has all pages, and takes no `limit`.'
-      parameters: [KeyspaceName, Limit, PageCursor, WithLabel, VisitFormat, Consistency]
+      parameters: [VoucherSpace, Limit, PageCursor, WithLabel, VisitFormat, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
       responses:
         '200':
@@ -384,7 +384,7 @@ paths:
       parameters: [Idempotency-Key]
       requestBody:
         content:
-          application/x-ndjson: {schema: {type: string, description: 'One JSON object per line: a NewLink, optionally with the members of LineExtras.'}, example: "{\"url\":\"https://go.dev/\"}\n{\"url\":\"ftp://go.dev/\"}\n"}
+          application/x-ndjson: {schema: {type: string, description: 'One JSON object per line: a NewLink, optionally with the members of LineExtras.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go-home\"}\n{\"url\":\"ftp://go.dev/\"}\n"}
       responses:
         '200':
           description: One line per link, in the order of the batch. Each is a Link, or a Problem with its `line` (the first is 1). A Link that an earlier request created also has `replay` (see Replay).
@@ -392,7 +392,7 @@ paths:
             application/x-ndjson:
               schema: {type: string}
               example: |
-                {"key":"Gpx0Ye","short_url":"http://127.0.0.1:8080/Gpx0Ye","url":"https://go.dev/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":false}
+                {"key":"go-home","short_url":"http://127.0.0.1:8080/go-home","url":"https://go.dev/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":true}
                 {"type":"urn:kgs:problem:invalid_url","title":"Invalid target URL","status":400,"detail":"want http:// or https://","code":"invalid_url","line":2}
   /v1/links/batch/preview:
     post:
@@ -588,20 +588,20 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: LinkChanges, example: {url: "https://pkg.go.dev/", tags: []}}
+          application/json: {schema: LinkChanges, example: {url: "https://pkg.go.dev/", redirect: 307, tags: []}}
       responses:
         '200':
           description: The changed link.
           content:
             application/json: {schema: Link, example: {key: go-doc, short_url: "http://127.0.0.1:8080/go-doc", url: "https://pkg.go.dev/",
-              created_at: "2026-11-24T21:14:17.089Z", redirect: 302, alias: true, updated_at: "2026-11-24T21:20:00.004Z", version: 1}}
+              created_at: "2026-11-24T21:14:17.089Z", redirect: 307, alias: true, updated_at: "2026-11-24T21:20:00.004Z", version: 1}}
     delete:
       tags: [links]
       operationId: deleteLink
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a link
       description: Its key is never issued again. An admin can put the link back with `history.restore`.
-      parameters: [LinkKey, IfVersion, Idempotency-Key]
+      parameters: [DeletedKey, IfVersion, Idempotency-Key]
       x-codes: [link_not_found, link_changed, not_owner, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The link was deleted.}
@@ -838,13 +838,13 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: NewKeyspace, example: {name: vouchers, alphabet: crockford32, length: 10, prefix: V-, check: true}}
+          application/json: {schema: NewKeyspace, example: {name: vouchers, alphabet: crockford32, length: 10, prefix: V-, check: true, redeemable: true}}
       responses:
         '201':
           description: The key space was created.
           content:
             application/json: {schema: Keyspace, example: &vouchers {name: vouchers, alphabet: 0123456789ABCDEFGHJKMNPQRSTVWXYZ, length: 10, prefix: V-,
-              check: true, size: 1125899906842624, issued: 0, left: 1125899906842624, burned: 0, excluded: 0, blocked: 0, aliases: 0,
+              check: true, redeemable: true, size: 1125899906842624, issued: 0, left: 1125899906842624, burned: 0, excluded: 0, blocked: 0, aliases: 0,
               generated: 0, unused: 0, used: 0, returned: 0, buffered: 0, lost: 0, rate: 0, exhausted_in_seconds: null}}
         '200':
           description: An identical key space already exists, or the request was a dry run.
@@ -947,7 +947,8 @@ paths:
       summary: Watch the cluster
       description: |
         Server-sent events: `cluster` has the same data as `GET /v1/cluster`, and `keyspaces` the same as `GET /v1/keyspaces`. Both are
-        sent at the start and after each change, at most once per second. A node serves 64 streams; further ones get 503 `busy`. A client
+        sent at the start and after each change, at most once per second. A comment follows every second as a heartbeat.
+        A node serves 64 streams; further ones get 503 `busy`. A client
         (a token, or an address without one) can have 32 of them; further ones get 429 `too_many_requests`.
       responses:
         '200':
@@ -1607,7 +1608,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: TagNames, example: {oldName: t, newName: team}}
+          application/json: {schema: TagNames, example: {oldName: go, newName: golang}}
       responses:
         '204': {description: The tag was renamed on all short URLs that the token may change.}
     delete:
@@ -2025,8 +2026,10 @@ components:
 
   parameters:
     LinkKey: {name: key, in: path, required: true, description: A key or an alias., schema: Key, example: go-doc}
+    DeletedKey: {name: key, in: path, required: true, description: A key or an alias., schema: Key, example: go-home}
     TakenKey: {name: key, in: path, required: true, schema: Key, example: 9KrSOU}
     KeyspaceName: {name: name, in: path, required: true, description: The name of a key space., schema: {type: string}, example: default}
+    VoucherSpace: {name: name, in: path, required: true, description: The name of a redeemable key space., schema: {type: string}, example: vouchers}
     TakeID: {name: id, in: path, required: true, description: The id of a batch of codes., schema: {type: string}, example: '1795554857000000'}
     MemberID: {name: id, in: path, required: true, schema: NodeName, example: n4}
     TokenID: {name: id, in: path, required: true, schema: {type: string}, example: Id345678}

@@ -40,7 +40,7 @@ func TestRareAnswers(t *testing.T) {
 	p.lists(firstKey, "/second")
 
 	p.act("first", "Edit")
-	p.enter("dialog [name=title]", "Mine")
+	p.fill("dialog [name=title]", "Mine")
 	p.confirm()
 	p.lists("#link-list .name", "go.dev|Mine")
 

@@ -41,8 +41,7 @@ func lookAfterCampaign(t *testing.T, width int64) {
 	p.confirm()
 	p.lists("#link-list .badge", "")
 
-	p.until(`!$("#bulk")`)
-	p.click("#select-page", "#bulk-retarget")
+	p.click("#bulk-retarget")
 	p.fill("dialog [name=from_url]", "old.example")
 	p.enter("dialog [name=to_url]", "new.example")
 	p.shows("dialog .report", "1 link will change")

@@ -189,7 +189,7 @@ func TestDownloadOfABatch(t *testing.T) {
 	t.Parallel()
 	node, admin := guarded(t)
 	kgs := func(line string) string { return command(t, node, admin, strings.Fields(line)...) }
-	kgs("keyspace create gifts --alphabet crockford32 --length 12 --prefix SALE --redeemable")
+	kgs("keyspace create gifts --alphabet crockford32 --length 12 --prefix SALE --redeemable --restricted=false")
 	kgs("codes issue --keyspace gifts --label other")
 
 	// The batch has two pages.
@@ -215,12 +215,12 @@ func TestDownloadOfABatch(t *testing.T) {
 	check.Contains(t, csv[:300], `,"'=A1,""ü""",redeemed,0,2`)
 	check.True(t, csv == kgs(`codes list --keyspace gifts --csv --label =A1,"ü"`), "the CSV is that of the command")
 
-	// Only admins are offered the download.
+	// Only admins are offered the download, and to revoke the batches of others.
 	editor := regexp.MustCompile(`kgs_\S+`).FindString(kgs("token create --role editor"))
 	p.signOut()
 	p.signIn(editor, "editor")
 	p.click("#code-list .col-menu button")
-	p.lists("#menu button", "Batches with this label|Redemptions of this label|Revoke")
+	p.lists("#menu button", "Batches with this label|Redemptions of this label")
 	p.quiet("status of 401")
 }
 

@@ -159,7 +159,7 @@ func TestImportDialog(t *testing.T) {
 	p.shows("dialog .fault", "Lost. Press Import to continue.")
 	p.click("dialog .primary")
 	p.shows("dialog .report", "Imported 1 link. Rejected 3 rows.")
-	p.shows(".rejected", "Line 4. The short code go is or was in use")
+	p.shows(".rejected", "Line 4. Line 2 has another link with the alias go")
 	rejects := p.download(func() { p.choose("dialog", "Download") })
 	p.click("dialog [value=cancel]")
 	p.importFile(strings.NewReplacer("ftp:", "https:", "/2,go", "/2,two", ",many", ",3").Replace(rejects), "Imported 3 links.")

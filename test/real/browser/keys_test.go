@@ -41,6 +41,7 @@ func TestKeys(t *testing.T) {
 	p.fits()
 
 	p.choose("#taken", "Return keys")
+	p.choose("dialog", "Choose all 1,001")
 	p.confirm()
 	p.shows("#keyspace-ledger", "The returned keys come back on")
 	p.click("#to-keys")

@@ -74,14 +74,14 @@ func TestBulkActions(t *testing.T) {
 	p.confirm()
 	p.lists("[data-key=k002] .tag", "sale|even")
 
-	p.click(`[aria-label="Select k002"]`, "#bulk-expiry")
+	p.click("#select-none", `[aria-label="Select k002"]`, "#bulk-expiry")
 	p.fill("dialog [name=expires_at]", "2099-01-31T12:00")
 	p.confirm()
 	p.click("[data-key=k002] .name")
 	p.until(`$('time[datetime^="2099-01-31T06:30:00"]')`) // the browser is in India
 
 	command(t, node, "", "links", "update", "k000", "--not-before", "2098-01-01T00:00:00Z")
-	p.click("#to-links", `[aria-label="Select k000"]`, "#bulk-expiry")
+	p.click("#to-links", "#select-none", `[aria-label="Select k000"]`, "#bulk-expiry")
 	p.enter("dialog [name=expires_at]", "2097-01-31T12:00")
 	p.shows("dialog .report", "such as k000: it would expire before it is active.")
 	p.choose("dialog", "Close")

@@ -224,7 +224,7 @@ func (p *page) download(action func()) string {
 	p.t.Helper()
 	p.run(`window.saved = null;
 		URL.createObjectURL = (blob) => { window.blob = blob; };
-		HTMLAnchorElement.prototype.click = function () { window.saved = this.download && blob; }`)
+		HTMLAnchorElement.prototype.click = function () { window.savedAs = this.download; window.saved = this.download && blob; }`)
 	action()
 	p.until("saved")
 

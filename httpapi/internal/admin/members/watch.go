@@ -14,7 +14,8 @@ import (
 )
 
 // watchPeriod is the interval at which the cluster's state is read, and so the minimum time
-// between two events of a type.
+// between two events of a type. Heartbeats have the same interval, so that the web UI notices a
+// hung node within seconds.
 const watchPeriod = time.Second
 
 // Watch is GET /v1/cluster/watch: server-sent events with this node's view of the cluster. The
@@ -27,7 +28,7 @@ func (h *Handler) Watch(_ context.Context, c echo.Context) error {
 	}
 	defer leave()
 
-	stream := h.stream.Begin(c)
+	stream := h.stream.Begin(c, watchPeriod)
 	if stream == nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/stream"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
@@ -42,7 +43,7 @@ func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	stream := h.Stream.Begin(c)
+	stream := h.Stream.Begin(c, stream.MaxSilence)
 	if stream == nil {
 		return nil
 	}

@@ -10,12 +10,23 @@ export const authorization = (secret = token.get()) => (secret ? { Authorization
 
 export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-export const silence = 25_000; // ms; a node answers, or sends an event, at least every 10 s
+export const silence = 25_000; // ms; a node answers at least every 10 s
 
 export const retries = [300, 700, 1500, 3000]; // ms; together about as long as an election
 
 // A format writes the body of a request, and reads the response. patience is how many more ms that may take.
 export const json = { type: "application/json", write: JSON.stringify, read: (response) => response.json() };
+
+// detailed reads {answer, status, wasDone}. wasDone means that the change had been made before, and not by an attempt of
+// this request whose response was lost.
+export const detailed = {
+  ...json,
+  read: async (response, isRetry) => ({
+    answer: await response.json(),
+    status: response.status,
+    wasDone: response.headers.has("Idempotent-Replay") && !isRetry,
+  }),
+};
 
 // Go escapes two more characters. A line with an idempotency key must have the same bytes from every client.
 const jsonLine = (value) => `${JSON.stringify(value).replace(/[\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`)}\n`;
@@ -49,7 +60,7 @@ export async function call(method, path, body, { signal, once = true, harmless =
 
   const attempt = () => {
     sending?.();
-    return send(path, request, { format, signal, changes }).catch((error) => {
+    return send(path, request, { format, signal, changes, isRetry: doubtful.has(identity) }).catch((error) => {
       if (changes && [0, 502, 504].includes(error.status)) doubtful.add(identity);
       throw error;
     });
@@ -98,13 +109,13 @@ async function retry(attempt, pauses) {
   return attempt();
 }
 
-async function send(path, request, { format, signal, changes }) {
+async function send(path, request, { format, signal, changes, isRetry }) {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), silence + (format.patience ?? (request.body ?? "").length / 10)); // allow for uploads at 10 KB/s
   try {
     const response = await fetch(address(path), { ...request, signal: AbortSignal.any([late.signal, signal ?? late.signal]) });
     if (!response.ok) throw await problemOf(response);
-    return response.status === 204 ? null : await format.read(response);
+    return response.status === 204 ? null : await format.read(response, isRetry);
   } catch (error) {
     signal?.throwIfAborted();
     throw error.status ? error : noAnswer(request, changes);

@@ -50,9 +50,9 @@ watch({
       updateKeyspaces(data.keyspaces);
     }
   },
-  state(connection, error) {
+  state(connection, error, heardAt) {
     if (connection !== "lost") learnSelf();
-    updateHealth({ connection, error });
+    updateHealth({ connection, error, heardAt });
   },
 });
 

@@ -196,11 +196,16 @@ function changes(status, nodes) {
     else if (!old.healthy && n.healthy) note(`${n.id} is healthy again`);
     if (old && (old.role === "nonvoter") !== (n.role === "nonvoter")) note(`${n.id} is now a ${n.role === "nonvoter" ? "non-voter" : "voter"}`);
   }
+  if (!status.leader) {
+    if (before.status.leader || vacancy(nodes) !== vacancy(before.nodes)) note(vacancy(nodes), "bad");
+    return;
+  }
   if (status.leader === before.status.leader && status.term === before.status.term) return;
-  if (!status.leader) note("no leader: election in progress", "bad");
-  else if (status.leader !== before.status.leader) note(`${status.leader} was elected leader, term ${count(status.term)}`, "lead");
+  if (status.leader !== before.status.leader) note(`${status.leader} was elected leader, term ${count(status.term)}`, "lead");
   else note(`${status.leader} is the leader again, term ${count(status.term)}`, "lead");
 }
+
+const vacancy = (nodes) => (spare(nodes) < 0 ? "no leader: too few voters are healthy" : "no leader: election in progress");
 
 const kept = 50; // lines of the history
 

@@ -1,5 +1,5 @@
 // Changing a whole batch of codes: its start, its expiry, and revoking it.
-import { call } from "./api.js";
+import { call, detailed } from "./api.js";
 import { recheck } from "./codes.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
@@ -89,8 +89,8 @@ export function revokeBatch(keyspace, { id: take, label, codes }) {
     action: "Revoke",
     danger: true,
     async work() {
-      const { revoked } = await call("POST", "v1/codes/revoke", { keyspace, take });
-      toast(`Revoked ${plural(revoked, "code")}`);
+      const { answer, wasDone } = await call("POST", "v1/codes/revoke", { keyspace, take }, { format: detailed });
+      toast(wasDone ? `Batch ${take} was already revoked` : `Revoked ${plural(answer.revoked, "code")}`);
 
       // Nobody needs to save these codes any more.
       [...$("issued").children].find((el) => el.dataset.key === `${keyspace} ${take}`)?.remove();

@@ -7,17 +7,18 @@ import { h } from "./dom.js";
 import { withParams } from "./domain-names.js";
 import { plural } from "./format.js";
 import { toast } from "./notify.js";
-import { download } from "./save.js";
+import { download, downloadCSV } from "./save.js";
 
 const pageSize = 10_000;
 
 const formats = {
   csv: {
-    header: `\ufeff${csvLine(["code", "take", "label", "state", "uses_left", "issued_at", "expires_at"])}`, // Excel needs the byte order mark
+    save: downloadCSV,
+    header: csvLine(["code", "take", "label", "state", "uses_left", "issued_at", "expires_at"]),
     line: ({ code, take, label = "", state, uses_left: usesLeft, issued_at: issuedAt = "", expires_at: expiresAt = "" }) =>
       csvLine([markText(code), take, markText(label), state, String(usesLeft), issuedAt, expiresAt]),
   },
-  txt: { header: "", line: ({ code }) => `${code}\n` },
+  txt: { save: download, header: "", line: ({ code }) => `${code}\n` },
 };
 
 export function downloadBatch(keyspace, take) {
@@ -48,10 +49,10 @@ async function write(keyspace, take, format, size, { signal, report, finish }) {
     report(`Read ${plural(codes.length, "code")}…`);
   } while (cursor);
 
-  const { header, line } = formats[format];
-  download(`codes-${keyspace}-${take}.${format}`, [header, codes.map(line).join("")]);
+  const { save, header, line } = formats[format];
+  save(`codes-${keyspace}-${take}.${format}`, [header, codes.map(line).join("")]);
 
   const done = `Downloaded ${plural(codes.length, "code")}`;
-  const warning = size && spreadsheetWarning(codes.map(({ code }) => code));
+  const warning = spreadsheetWarning(codes.map(({ code }) => code));
   return warning ? finish(`${done}, but ${warning}.`) : toast(done);
 }

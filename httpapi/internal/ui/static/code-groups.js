@@ -18,9 +18,9 @@ export function grouped(code, { prefix = "", alphabet }, size) {
 }
 
 // A spreadsheet reads these as a date, a number or a formula.
-const likeValue = /^(\d+[eE]?-\d+|\d+-\d+-\d\d?|[\d ]+|-.*)$/;
+const likeValue = /^(\d+([eE]-?|-)\d+|\d+-\d+-\d\d?|[\d ]+|-.*)$/;
 
-export const spreadsheetWarning = (groupedCodes) => groupedCodes.some((code) => likeValue.test(code))
+export const spreadsheetWarning = (codes) => codes.some((code) => likeValue.test(code))
   && "a spreadsheet may turn some of these codes into dates or numbers, so import them as text";
 
 // inGroups returns the result of a take with its codes in groups.

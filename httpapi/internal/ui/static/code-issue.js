@@ -10,12 +10,8 @@ import { action, batch, countField, reveal } from "./key-batch.js";
 import { example } from "./keyspace-parts.js";
 import { announce } from "./notify.js";
 import { refresh } from "./router.js";
-import { hasUnsaved } from "./save.js";
+import { unsaved } from "./save.js";
 import { usesTokens } from "./session.js";
-
-window.onbeforeunload = (event) => {
-  if (hasUnsaved()) event.preventDefault();
-};
 
 export function issueCodes(space) {
   const amount = countField();
@@ -51,7 +47,7 @@ export function issueCodes(space) {
 
 async function issue(wanted) {
   // Codes that are on their way count as unsaved.
-  const placeholder = h("li", { className: "unsaved", hidden: true });
+  const placeholder = unsaved("codes", h("li", { hidden: true }));
   $("issued").append(placeholder);
 
   const taken = await call("POST", "v1/keys", wanted).finally(() => placeholder.remove());
@@ -62,8 +58,9 @@ async function issue(wanted) {
 
 function show(taken) {
   const { keyspace, take, keys, label } = taken;
-  const reminder = h("p", { className: "warn unsaved" }, "Copy or download the codes before you leave the page. Later, only an admin can download them.");
-  const el = batch(taken, action("trash", "Revoke", () => revokeBatch(keyspace, { id: take, label, codes: { issued: keys.length } })), () => reminder.remove());
+  const reminder = unsaved("codes", h("p", { className: "warn" }, "Copy or download the codes before you leave the page. Later, only an admin can download them."));
+  const revoke = action("trash", "Revoke", () => revokeBatch(keyspace, { id: take, label, codes: { issued: keys.length } }));
+  const el = batch({ ...taken, file: `codes-${keyspace}-${take}.txt` }, revoke, () => reminder.remove());
   el.dataset.key = `${keyspace} ${take}`;
   el.append(reminder);
   return reveal($("issued"), el);

@@ -10,8 +10,8 @@ import { readLevel } from "./health.js";
 import { emblem } from "./keyspace-parts.js";
 import { toast } from "./notify.js";
 import { hashOf, refresh, replace } from "./router.js";
-import { download } from "./save.js";
-import { may } from "./session.js";
+import { downloadCSV } from "./save.js";
+import { may, mayRevoke } from "./session.js";
 import { cell, menuCell, pager } from "./table.js";
 
 const period = 3000; // ms
@@ -112,7 +112,7 @@ function batchRow(take) {
     may("admin") && !take.revoked_at && { text: take.expires_at ? "Extend" : "Set an expiry", symbol: "clock", run: () => extendBatch(keyspace, take) },
     may("admin") && !take.revoked_at && !isExpired(take)
       && { text: isScheduled(take) ? "Change the start" : "Pause", symbol: "pause", run: () => scheduleBatch(keyspace, take) },
-    may("keys") && !take.revoked_at && { text: "Revoke", symbol: "trash", danger: true, run: () => revokeBatch(keyspace, take) },
+    mayRevoke(take) && !take.revoked_at && { text: "Revoke", symbol: "trash", danger: true, run: () => revokeBatch(keyspace, take) },
   ];
 
   // A code with many uses is rarely used up, so its batch counts the uses.
@@ -168,7 +168,7 @@ async function save(label) {
   const { keyspace } = view;
   try {
     const file = await get(withParams(`v1/keyspaces/${keyspace}/redemptions`, { format: "csv", ...(label && { label }) }), { format: csvFile });
-    download(`${["redemptions", keyspace, label].filter(Boolean).join("-")}.csv`, [file]);
+    downloadCSV(`${["redemptions", keyspace, label].filter(Boolean).join("-")}.csv`, [file]);
   } catch (error) {
     toast(`Not downloaded: ${error.message}`);
   }

@@ -1,5 +1,5 @@
 // Looking up, redeeming and revoking one code.
-import { call } from "./api.js";
+import { call, detailed } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, fact, h, icon, render } from "./dom.js";
 import { count, plural, when } from "./format.js";
@@ -7,7 +7,7 @@ import { fault, field, onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
 import { labels, mistake } from "./problem.js";
 import { refresh } from "./router.js";
-import { mayTake } from "./session.js";
+import { limitedTo, mayTake } from "./session.js";
 
 const states = {
   valid: ["Valid", ""],
@@ -17,17 +17,20 @@ const states = {
   revoked: ["Revoked", ""],
   not_issued: ["Not issued", "Nobody has received this code."],
   mistyped: ["Mistyped", "A character is wrong or missing."],
+  foreign: ["Unknown", "It is mistyped, or belongs to a key space that this token may not use."],
 };
 
 const mostAsked = 5; // key spaces in one lookup
 
 const input = $("check-code").elements.code;
 let spaces = []; // the chosen one first
+let closed = []; // the key spaces that the token may not use
 let checked = null; // {keyspace, code} of the shown state
 let lookups = 0; // the answer to an earlier one is out of date
 
-export function lookUpIn(keyspaces) {
-  spaces = keyspaces;
+export function lookUpIn(usable, restricted) {
+  spaces = usable;
+  closed = restricted;
   if (!spaces.some((k) => k.name === checked?.keyspace)) hide();
 }
 
@@ -75,10 +78,13 @@ async function check(code, names) {
 
   const best = answers.find((a) => a.take) ?? answers.find((a) => a.state === "not_issued") ?? answers[0];
   checked = { keyspace: best.keyspace, code: best.code };
-  render($("code-state"), describe(best, checked));
+  render($("code-state"), describe(mayBeForeign(best, code) ? { ...best, state: "foreign" } : best, checked));
 }
 
-// recheck follows a change that has succeeded, so its error does not belong into the dialog.
+// A token that is limited to a key space does not learn the forms of the others.
+const mayBeForeign = ({ take, state }, code) => !take && (closed.some((k) => hasFormOf(k, code)) || (state === "mistyped" && limitedTo("keyspace")));
+
+// recheck follows an attempt to change the code, so its error does not belong into the dialog.
 export async function recheck() {
   if (!checked) return;
   await check(checked.code, [checked.keyspace]).catch((error) => {
@@ -114,14 +120,25 @@ function describe({ code, state, take, label, not_before, expires_at, uses, uses
   ];
 }
 
-async function change(action, body, done) {
-  const { undone } = await call("POST", `v1/codes/${action}`, body);
-  if (undone === false) throw mistake("reference", "it has not redeemed this code, and now never can; the CSV file has all references");
+// What each action reports if it has changed the code, and if somebody had made the same change before.
+const outcomes = {
+  redeem: (code) => [`Redeemed ${code}`, `${code} was already redeemed with this reference. Nothing has changed.`],
+  undo: () => ["Undid the redemption", "This redemption was already undone. Nothing has changed."],
+  revoke: (code) => [`Revoked ${code}`, `${code} was already revoked.`],
+};
 
-  toast(done);
+async function change(dialog, action, body) {
+  const { answer, wasDone } = await call("POST", `v1/codes/${action}`, body, { format: detailed }).catch((error) => {
+    recheck(); // a refusal often means that somebody else has changed the code
+    throw error;
+  });
+  if (answer.undone === false) throw mistake("reference", "it has not redeemed this code, and now never can; the CSV file has all references");
+
+  const [done, repeated] = outcomes[action](body.code);
+  if (!wasDone) toast(done);
   refresh();
   await recheck();
-  return input;
+  return wasDone ? dialog.finish(repeated) : input;
 }
 
 function referenceField(help) {
@@ -142,7 +159,7 @@ function redeem(which) {
     title: `Redeem ${which.code}`,
     body: reference,
     action: "Redeem",
-    work: async () => change("redeem", { ...which, reference: referenceOf(reference) }, `Redeemed ${which.code}`),
+    work: async (dialog) => change(dialog, "redeem", { ...which, reference: referenceOf(reference) }),
   });
 }
 
@@ -154,7 +171,7 @@ function undoByReference(which) {
     body: reference,
     action: "Undo",
     danger: true,
-    work: async () => change("undo", { ...which, reference: referenceOf(reference) }, "Undid the redemption"),
+    work: async (dialog) => change(dialog, "undo", { ...which, reference: referenceOf(reference) }),
   });
   reference.control.focus();
 }
@@ -165,7 +182,7 @@ function undo(which, reference) {
     body: h("p", {}, `${which.code} gets back the use that “`, h("bdi", {}, reference), "” has taken. That reference cannot redeem it again."),
     action: "Undo",
     danger: true,
-    work: () => change("undo", { ...which, reference }, "Undid the redemption"),
+    work: (dialog) => change(dialog, "undo", { ...which, reference }),
   });
 }
 
@@ -175,6 +192,6 @@ function revoke(which) {
     body: h("p", {}, "The code can never be redeemed again. Its redemptions stay."),
     action: "Revoke",
     danger: true,
-    work: () => change("revoke", which, `Revoked ${which.code}`),
+    work: (dialog) => change(dialog, "revoke", which),
   });
 }

@@ -1,10 +1,10 @@
 // The page at /docs: shows openapi.json, with a form to try each request.
+import { base, copyable, exampleText, quote, tryIt } from "./docs-try.js";
 import { $, h } from "./dom.js";
-import { copy } from "./save.js";
+import { hideForbidden } from "./roles.js";
 import { token } from "./token.js";
 
 const methods = ["get", "head", "post", "put", "patch", "delete"];
-const base = new URL(".", location.href).href.replace(/\/$/, "");
 let api;
 
 // deref resolves a reference. Members next to the $ref override those of its target.
@@ -56,11 +56,6 @@ function shape(schema) {
   }));
 }
 
-function exampleText(example, type) {
-  if (type === "application/x-www-form-urlencoded") return String(new URLSearchParams(example));
-  return typeof example === "string" ? example : JSON.stringify(example, null, 2);
-}
-
 function content(of) {
   return Object.entries(of?.content ?? {}).flatMap(([type, media]) => [
     h("p", { className: "dim" }, h("code", {}, type), " ", deref(media.schema).properties ? typeOf(media.schema) : ""),
@@ -81,13 +76,6 @@ function answers(op) {
     return status < 400 ? h("div", { className: "answer" }, ...head, h("div", { className: "rest" }, ...more())) : h("div", { className: "answer" }, ...head);
   });
 }
-
-const quote = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);
-
-const compact = (json) => { try { return JSON.stringify(JSON.parse(json)); } catch { return json; } };
-
-const copyable = (command) => h("div", { className: "curl" }, command,
-  h("button", { type: "button", className: "small", onclick: () => copy(command.textContent, "the command") }, "Copy"));
 
 // example shows a first request to this node, with the most useful fields of its response.
 function example({ title, path, body, response, operationId }) {
@@ -127,68 +115,25 @@ const examples = [
   },
 ];
 
-// tryIt returns a form for a request, with the equivalent curl command and the response.
-function tryIt(path, method, op, params) {
-  const inputs = params.map((p) => {
-    const schema = deref(p.schema), sample = p.in === "path" ? p.example ?? "" : "";
-    const input = schema.enum ? h("select", {}, h("option", { value: "" }, ""), ...schema.enum.map((v) => h("option", {}, v)))
-      : h("input", { value: sample, placeholder: p.example ?? schema.default ?? "", spellcheck: false });
-    return { p, input, label: h("label", { className: "field" }, p.name, input) };
-  });
-  const [type, media] = Object.entries(op.requestBody?.content ?? {})[0] ?? [];
-  const file = type === "application/octet-stream";
-  const answer = Object.values(op.responses).flatMap((response) => Object.keys(deref(response).content ?? {}));
-  const stream = answer.includes("text/event-stream"), download = answer.includes("application/octet-stream");
-  const body = type && !file && h("textarea", { value: exampleText(media.example, type).trimEnd(), spellcheck: false, rows: Math.min(10, exampleText(media.example, type).split("\n").length + 1) });
-  const curl = h("code"), out = h("pre", { className: "sample", hidden: true, tabIndex: 0 });
-  const request = () => {
-    const of = (place) => inputs.filter(({ p, input }) => p.in === place && input.value !== "").map(({ p, input }) => [p.name, input.value]);
-    const at = of("path").reduce((to, [name, value]) => to.replace(`{${name}}`, encodeURIComponent(value)), path);
-    const query = new URLSearchParams(of("query")).toString();
-    const headers = Object.fromEntries(of("header"));
-    if (body?.value) headers["Content-Type"] = type;
-    return { url: base + at + (query && `?${query}`), headers, body: body?.value || undefined };
-  };
-  const show = () => {
-    const { url, headers, body: data } = request();
-    const parts = ["curl", method === "head" ? "-I" : stream ? "-N" : file || method === "get" ? "" : `-X ${method.toUpperCase()}`];
-    if (op["x-role"] !== "public" && $("token").value) parts.push(`-H "Authorization: Bearer $KGS_TOKEN"`);
-    for (const [name, value] of Object.entries(headers)) parts.push(`-H ${quote(`${name}: ${value}`)}`);
-    if (data) parts.push(`--data-binary ${quote(compact(data))}`);
-    if (file) parts.push("-T FILE");
-    if (download) parts.push("-o FILE");
-    curl.textContent = [...parts, quote(url)].filter(Boolean).join(" ");
-  };
-  const send = async () => {
-    const { url, headers, body: data } = request();
-    if (op["x-role"] !== "public" && $("token").value) headers.Authorization = `Bearer ${$("token").value}`;
-    out.hidden = false;
-    out.textContent = "…";
-    try {
-      const r = await fetch(url, { method: method.toUpperCase(), headers, body: data, redirect: "manual" });
-      const text = r.headers.get("Content-Type") === "image/png" ? `an image of ${(await r.blob()).size} bytes` : await r.text();
-      const told = [...r.headers].filter(([name]) => /^(x-kgs|retry|location|idempotent|content-type|etag)/.test(name)).map((pair) => pair.join(": "));
-      let pretty = text;
-      if (r.headers.get("Content-Type")?.endsWith("json")) pretty = text.replace(/[^\n]+/g, (json) => JSON.stringify(JSON.parse(json), null, 2));
-      out.textContent = r.type === "opaqueredirect" ? "The response is a redirect. The browser hides its target from this page; run the curl command to see it." : [r.status, ...told, "", pretty.slice(0, 20_000)].join("\n");
-    } catch (error) {
-      out.textContent = String(error);
-    }
-  };
-  const form = h("form", { className: "try" },
-    inputs.length > 0 && h("div", { className: "row" }, ...inputs.map((i) => i.label)),
-    body && h("label", { className: "field" }, "Body", body),
-    copyable(curl),
-    !file && !stream && !download && h("button", { className: "primary" }, "Send"), out);
-  form.addEventListener("input", show);
-  $("token").addEventListener("input", show);
-  form.addEventListener("submit", (event) => { event.preventDefault(); send(); });
-  show();
-  return form;
+// operationsOf returns [path, method, operation] in an order in which the examples work: deletions come last, and
+// that of a part before that of the whole.
+function operationsOf(tag) {
+  const all = Object.entries(api.paths).flatMap(([path, item]) => methods.filter((m) => item[m]?.tags.includes(tag)).map((m) => [path, m, item[m]]));
+  const { others = [], deletions = [] } = Object.groupBy(all, ([, method]) => (method === "delete" ? "deletions" : "others"));
+  const depth = ([path]) => path.split("/").length;
+  return [...(tag === "codes" ? [issueCodes()] : []), ...others, ...deletions.toSorted((a, b) => depth(b) - depth(a))];
+}
+
+// Codes have no route of their own, but the other examples need one.
+function issueCodes() {
+  const op = api.paths["/v1/keys"].post;
+  const media = { ...op.requestBody.content["application/json"], example: { keyspace: "vouchers", label: "spring" } };
+  return ["/v1/keys", "post", { ...op, operationId: "issueCodes", summary: "Issue codes", requestBody: { content: { "application/json": media } } }];
 }
 
 function operation(path, method, op) {
-  const params = (op.parameters ?? []).map(deref);
+  const params = (op.parameters ?? []).map(deref).map((p) => ({ ...p, schema: deref(p.schema) }));
+  const answerTypes = Object.values(op.responses).flatMap((response) => Object.keys(deref(response).content ?? {}));
   const box = h("details", { className: "op", id: op.operationId },
     h("summary", {}, h("span", { className: "method", "data-method": method }, method.toUpperCase()), h("code", { className: "path" }, path),
       h("span", { className: "what" }, op.summary), h("span", { className: "role", title: "The minimum role of the token" }, op["x-role"])));
@@ -198,7 +143,7 @@ function operation(path, method, op) {
       params.length > 0 && h("h3", {}, "Parameters"),
       params.length > 0 && h("dl", { className: "shape" }, ...params.map((p) => line(p.name, `${p.in}, ${typeOf(p.schema)}`, p.required, p.description))),
       op.requestBody && h("h3", {}, "Body"), ...content({ content: op.requestBody?.content }),
-      h("h3", {}, "Responses"), ...answers(op), h("h3", {}, "Try it"), tryIt(path, method, op, params)));
+      h("h3", {}, "Responses"), ...answers(op), h("h3", {}, "Try it"), tryIt(path, method, op, params, answerTypes)));
   };
   box.addEventListener("toggle", fill);
   box.fill = fill;
@@ -214,12 +159,21 @@ function reveal() {
   at?.scrollIntoView();
 }
 
+// showToken follows the token that is signed in to the web UI. One that the user types is only for this page's requests.
+async function showToken() {
+  const secret = token.get();
+  $("token").value = secret;
+  $("token").dispatchEvent(new Event("input"));
+
+  const headers = secret ? { Authorization: `Bearer ${secret}` } : {};
+  const self = await fetch("v1/tokens/self", { headers, cache: "no-store" }).then((response) => response.json()).catch(() => ({}));
+  if (secret === token.get()) hideForbidden(self);
+}
+
 async function main() {
-  const showToken = () => { $("token").value = token.get(); };
   showToken();
   token.onChange(showToken);
-  addEventListener("pageshow", showToken); // Back can restore the page after the token was forgotten
-  $("token").addEventListener("input", () => token.set($("token").value));
+  addEventListener("pageshow", ({ persisted }) => persisted && showToken()); // Back can restore the page after the token was forgotten
   const response = await fetch("openapi.json");
   if (!response.ok) throw new Error(`openapi.json: ${response.status}`);
   api = await response.json();
@@ -227,11 +181,12 @@ async function main() {
     h("section", { id: "examples" },
       h("header", { className: "title" }, h("h1", {}, "API"), h("span", { className: "dim" }, `Version ${api.info.version}`)),
       examples.map(example),
-      prose("If the cluster requires a token, enter it at the top of this page, and set `KGS_TOKEN` in your shell.", "dim")),
+      prose("If the cluster requires a token, enter it at the top of this page, and set `KGS_TOKEN` in your shell.", "dim"),
+      prose("The examples below work in their order, and change the cluster. Some need a value from an earlier response, such as a receipt, a code or an id. Send fills it in; in a shell, replace it yourself.", "dim")),
     h("section", { className: "group", id: "conventions" }, h("h2", {}, "conventions"), prose(api.info.description, "intro")));
   $("contents").append(...["examples", "conventions"].map((id) => h("a", { className: "head", href: `#${id}` }, id)));
   for (const tag of api.tags) {
-    const ops = Object.entries(api.paths).flatMap(([path, item]) => methods.filter((m) => item[m]?.tags.includes(tag.name)).map((m) => [path, m, item[m]]));
+    const ops = operationsOf(tag.name);
     const id = tag.name.replace(" ", "-");
     $("main").append(h("section", { className: "group", id }, h("h2", {}, tag.name), prose(tag.description, "dim"), ...ops.map((op) => operation(...op))));
     $("contents").append(h("a", { className: "head", href: `#${id}` }, tag.name), ...ops.map(([, m, op]) => h("a", { href: `#${op.operationId}` }, h("span", { className: "method", "data-method": m }, m.toUpperCase()), op.summary)));

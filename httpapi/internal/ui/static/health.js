@@ -5,8 +5,7 @@ import { clock, plural } from "./format.js";
 import { isMajorityLost, updateMajority, wayOut } from "./majority.js";
 import { refresh } from "./router.js";
 
-const known = { connection: "", error: null, cluster: null, node: "" };
-let lostAt = null;
+const known = { connection: "", error: null, heardAt: null, cluster: null, node: "" };
 
 const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 0 && !isLed(known.cluster.nodes, known.cluster.leader);
 
@@ -20,6 +19,7 @@ export const knowsCommands = (version) => !(known.cluster?.commands < version);
 
 export function updateHealth(news) {
   const before = noMajority();
+  const wasLost = known.connection === "lost";
   const awaitedInit = awaitsInit();
   const commands = known.cluster?.commands;
   Object.assign(known, news);
@@ -30,8 +30,7 @@ export function updateHealth(news) {
   put($("health-text"), text);
 
   const lost = known.connection === "lost";
-  const back = lostAt && !lost;
-  lostAt = lost ? (lostAt ?? new Date()) : null;
+  const back = wasLost && !lost;
   document.body.classList.toggle("stale", lost);
   updateMajority(known.connection === "live" ? known.cluster : null);
   $("banner").hidden = !lost && !isMajorityLost() && !awaitsInit();
@@ -73,9 +72,9 @@ function drawLostMajority({ cluster, node }) {
     linksToOthers(cluster, node));
 }
 
-function drawLostConnection({ cluster, node, error }) {
+function drawLostConnection({ cluster, node, error, heardAt }) {
   render($("banner"),
-    h("strong", {}, "Reconnecting."), ` No contact with ${node || "this node"} since ${clock(lostAt)}. The page shows an older state. `,
+    h("strong", {}, "Reconnecting."), ` No contact with ${node || "this node"} since ${clock(heardAt)}. The page shows an older state. `,
     error?.status && `${error.message}. `, // the node answers, but with an error
     linksToOthers(cluster, node));
 }

@@ -1,6 +1,6 @@
 // What the import dialog shows of a file: its notes, its columns, its first links, and the rows that are rejected.
 import { button, h, icon } from "./dom.js";
-import { hostNamed } from "./domain-names.js";
+import { domainHosts, hostNamed } from "./domain-names.js";
 import { bare, count, plural, tint, when } from "./format.js";
 import { fieldLabel, historyNotes, messageWords, stopWords } from "./import-words.js";
 
@@ -31,13 +31,16 @@ export const columns = ({ columns: list, fields }, reset) => list.length > 0 && 
 export function firstLinks(rows) {
   return rows.length > 0 && part("Preview", rows.length > mostShown && h("small", {}, `The first ${mostShown} of ${count(rows.length)}`),
     h("ul", { className: "import-links" }, rows.slice(0, mostShown).map(({ link }) => h("li", {},
-      h("p", { className: "mono" }, link.domain && h("span", { className: "dim" }, hostNamed(link.domain)), "/", link.alias ? h("b", {}, link.alias) : h("span", { className: "dim" }, "new key")),
+      h("p", { className: "mono" }, h("span", { className: "dim" }, hostOf(link)), "/", link.alias ? h("b", {}, link.alias) : h("span", { className: "dim" }, "new key")),
       h("div", {},
         link.title && h("p", { title: link.title }, h("strong", {}, h("bdi", {}, link.title))),
         h("p", { title: link.url }, bare(link.url)),
         h("div", { className: "tags" }, traits(link).map((text) => h("span", { className: "tag neutral" }, text)),
           link.tags?.map((tag) => h("span", { className: "tag", style: tint(tag) }, h("bdi", {}, tag)))))))));
 }
+
+// A link without a domain gets the first one that the token may use.
+const hostOf = ({ domain }) => (domain ? hostNamed(domain) : Object.values(domainHosts())[0]);
 
 const traits = ({ history = {}, ...link }) => [
   link.paused && "Paused",

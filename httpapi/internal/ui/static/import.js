@@ -5,16 +5,17 @@ import { h, put, render } from "./dom.js";
 import { offerDomains } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { fault } from "./forms.js";
+import { checkRows, repeats } from "./import-check.js";
 import { load, readRejects, readRows } from "./import-file.js";
 import * as show from "./import-preview.js";
-import { reasonOf, Run, salt } from "./import-run.js";
+import { Run, salt } from "./import-run.js";
 import { choiceLabels, formats, messageWords, noCodes, origin } from "./import-words.js";
 import { download } from "./save.js";
 import { may } from "./session.js";
 
-// importLinks calls done whenever it may have created links.
-export function importLinks(done) {
-  const view = new ImportView();
+// importLinks calls done whenever it may have created links. domain is the first choice for rows that have none.
+export function importLinks(done, domain) {
+  const view = new ImportView(domain);
   ask({ title: "Import links", body: view.el, action: "Import", work: (dialog) => view.start(dialog, done) });
   view.attach(view.el.closest("dialog"));
 }
@@ -30,8 +31,12 @@ function choices() {
     h("div", { className: "row" },
       field(h("select", { name: "format" }, Object.entries(formats).map(([value, text]) => h("option", { value }, text)))), domain,
       may("editor") && field(h("input", { name: "owner", placeholder: "Unchanged", autocomplete: "off", autocapitalize: "off" }))),
-    h("div", { className: "row" }, check("keep_codes", true), check("keep_domains", false), may("editor") && check("keep_history", true), check("anew", false)));
+    h("div", { className: "row" }, check("keep_codes", true), check("keep_domains", false), may("editor") && check("keep_history", true), check("anew", false),
+      may("admin") && check("restore", false)));
 }
+
+// asRestored lets a row have the short code of a deleted link.
+const asRestored = (row) => (row.link?.alias ? { ...row, link: { ...row.link, history: { ...row.link.history, restore: true } } } : row);
 
 class ImportView {
   #input = h("input", { type: "file", name: "file" });
@@ -55,7 +60,10 @@ class ImportView {
   #stop = new AbortController(); // of the request for #read
   #run = null;
 
-  constructor() {
+  constructor(domain) {
+    const select = this.#choices.querySelector("[name=domain]");
+    select.selectedIndex = Math.max(0, [...select.options].findIndex((option) => option.value === domain));
+
     this.#input.oncancel = () => this.#choose(); // choosing a corrected file of the same name counts as cancel
     this.#controls.onchange = ({ target }) => {
       if (target === this.#input) return this.#choose();
@@ -83,7 +91,7 @@ class ImportView {
   }
 
   #options() {
-    const controls = Array.from(this.#choices.querySelectorAll("[name]"));
+    const controls = Array.from(this.#choices.querySelectorAll("[name]:not([name=restore])"));
     const { anew, ...chosen } = Object.fromEntries(controls.map((el) => [el.name, el.type === "checkbox" ? el.checked : el.value.trim()]));
     const corrections = Array.from(this.#corrections);
     return {
@@ -104,7 +112,7 @@ class ImportView {
     put(this.#status, this.#file ? "Reading the file…" : "");
     this.el.ariaBusy = String(Boolean(this.#file));
     if (!this.#file) return;
-    const read = await this.#file.then((file) => this.#readFile(file, signal)).catch((error) => ({ error }));
+    const read = await this.#file.then((file) => this.#readFile(file, signal)).then((parsed) => this.#check(parsed, signal)).catch((error) => ({ error }));
     if (signal.aborted) return;
     this.el.ariaBusy = "false";
     const isFirst = !this.#read;
@@ -127,6 +135,13 @@ class ImportView {
     return { ...plain, notes: [{ cause: noCodes }, ...plain.notes.filter((note) => note.kind !== "new_keys")] };
   }
 
+  // #check adds the reasons for which rows are expected to be rejected.
+  async #check(read, signal) {
+    const rows = this.#choices.querySelector("[name=restore]")?.checked ? read.rows.map(asRestored) : read.rows;
+    const { expected, notes } = await checkRows(rows, signal);
+    return { ...read, rows, expected, notes: [...read.notes, ...notes] };
+  }
+
   #fault(error) { fault(this.el.closest("form"), error && new Error(messageWords(error.parts ?? { cause: error.message }))); }
 
   // #preview keeps the columns after an error, because a correction may have caused it.
@@ -144,8 +159,8 @@ class ImportView {
       render(this.#rows);
       return this.#fault(error);
     }
-    const expected = new Map(read.rows.flatMap(({ link, problem }, i) => (problem ? [[i, reasonOf(problem, link)]] : [])));
-    const ready = read.rows.filter((row) => row.link && !row.problem);
+    const { expected } = read;
+    const ready = read.rows.filter((row, i) => row.link && !expected.has(i));
     const rejected = read.rows.length - ready.length;
     put(this.#status, `The file${origin(read.format)} has ${plural(read.rows.length, "row")}${rejected ? `, of which ${count(rejected)} will be rejected` : ""}.`);
     render(this.#rows, show.firstLinks(ready), this.#rejections("Will be rejected", expected));
@@ -188,7 +203,9 @@ class ImportView {
       done();
     }
     if (run.done === run.total && this.#read.options.idempotency_key) salt.forget();
-    render(this.#rows, this.#rejections("Rejected", run.refused));
+    const repeated = repeats(this.#read.rows);
+    const reasons = new Map(Array.from(run.refused, ([i, reason]) => [i, repeated.get(i) ?? reason]));
+    render(this.#rows, this.#rejections("Rejected", reasons));
     const rejected = this.#read.rows.length - run.total + run.refused.size;
     return dialog.finish([
       run.done < run.total && "Stopped.", `Imported ${plural(run.created, "link")}.`,

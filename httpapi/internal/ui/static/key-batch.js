@@ -10,8 +10,8 @@ export const action = (symbol, label, onclick) => button({ className: "small", o
 
 export const countField = () => field("Count", { name: "count", type: "number", min: 1, max: 100000, value: 5, inputMode: "numeric" });
 
-// batch returns an item for a list. It calls saved when the user has copied or downloaded the keys.
-export function batch({ keyspace, keys, take, warning, not_before: notBefore, expires_at: expiresAt }, actions, saved = () => {}) {
+// batch returns an item for a list. file names its download. It calls saved when the user has copied or downloaded the keys.
+export function batch({ keyspace, keys, file, at, take, warning, not_before: notBefore, expires_at: expiresAt }, actions, saved = () => {}) {
   const text = `${keys.join("\n")}\n`;
   const noun = take ? "code" : "key";
   const amount = plural(keys.length, noun);
@@ -20,7 +20,7 @@ export function batch({ keyspace, keys, take, warning, not_before: notBefore, ex
     if (await copy(text, amount) !== notCopied) saved();
   }
   function downloadAll() {
-    download(`keys-${keyspace}.txt`, [text]);
+    download(file, [text]);
     saved();
   }
   function close() {
@@ -29,7 +29,7 @@ export function batch({ keyspace, keys, take, warning, not_before: notBefore, ex
   }
 
   const el = h("li", { className: "panel" },
-    h("p", { className: "bar-line" }, h("strong", {}, amount), h("span", { className: "dim" }, `from ${keyspace} at ${clock()}`, take && `, batch ${take}`),
+    h("p", { className: "bar-line" }, h("strong", {}, amount), h("span", { className: "dim" }, `from ${keyspace} at ${clock(at)}`, take && `, batch ${take}`),
       h("span", { className: "acts" }, action("copy", `Copy ${noun}s`, copyAll), action("download", "Download", downloadAll), actions),
       button({ className: "plain close", ariaLabel: `Close the ${amount}`, title: "Close", onclick: close }, icon("close"))),
     (notBefore || expiresAt) && h("p", { className: "expiry" }, "Valid",

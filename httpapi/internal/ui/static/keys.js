@@ -5,12 +5,14 @@ import { $, h } from "./dom.js";
 import { plural } from "./format.js";
 import { wholeNumber } from "./forms.js";
 import { action, batch, countField, reveal } from "./key-batch.js";
+import { returnKeys } from "./key-return.js";
 import { allKeyspaces } from "./keyspaces.js";
-import { announce, toast } from "./notify.js";
-import { copy } from "./save.js";
+import { announce } from "./notify.js";
+import { copy, download, notCopied, unsaved } from "./save.js";
 import { mayTake } from "./session.js";
 
 let lastChosen = "default";
+const takenOf = new WeakMap(); // by the element of a batch
 
 export const offersKeys = (k) => !k.redeemable && !k.retired && mayTake(k);
 
@@ -34,34 +36,64 @@ export function takeKeys(name) {
       const taken = await call("POST", "v1/keys", { count: wholeNumber(amount.control), keyspace: select.value });
       lastChosen = select.value;
       announce(`${plural(taken.keys.length, "key")} taken`);
-      return show(taken);
+      return reveal($("taken"), panel({ ...taken, at: new Date(), missing: new Set(["the keys", "the receipt"]) }));
     },
   });
   amount.control.select();
 }
 
-function show(taken) {
-  const { keys, receipt } = taken;
-  const el = batch(taken, [
-    action("copy", "Copy receipt", () => copy(receipt, "the receipt")),
-    action("back", "Return keys", () => giveBack({ keys, receipt }, el))]);
-  el.dataset.keyspace = taken.keyspace;
-  return reveal($("taken"), el);
+// panel shows the keys of a request. missing has what the user has not copied or downloaded yet.
+function panel(taken) {
+  const { keyspace, receipt, at, missing } = taken;
+  const reminder = unsaved("keys", h("p", { className: "warn" }));
+
+  function remind() {
+    const why = missing.has("the receipt") ? " You need the receipt to return keys." : "";
+    reminder.textContent = `Copy or download ${[...missing].join(" and ")} before you leave the page.${why}`;
+    if (missing.size === 0) reminder.remove();
+  }
+  function saved(what) {
+    missing.delete(what);
+    remind();
+  }
+  async function copyReceipt() {
+    if (await copy(receipt, "the receipt") !== notCopied) saved("the receipt");
+  }
+  function downloadReceipt() {
+    download(`receipt-${name}.txt`, [`${receipt}\n`]);
+    saved("the receipt");
+  }
+
+  // The receipt has a file of its own, because the keys may go to a printer. The name shows which files belong together.
+  const name = `${keyspace}-${at.toISOString().replace(/[-:]|\.\d+/g, "")}`;
+  const el = batch({ ...taken, file: `keys-${name}.txt` }, [
+    action("copy", "Copy receipt", copyReceipt),
+    action("download", "Download receipt", downloadReceipt),
+    action("back", "Return keys", () => giveBack(taken)),
+  ], () => saved("the keys"));
+
+  el.dataset.keyspace = keyspace;
+  el.append(reminder);
+  remind();
+  takenOf.set(el, taken);
+  return el;
 }
 
-function giveBack(taken, el) {
-  ask({
-    title: `Return ${plural(taken.keys.length, "key")}?`,
-    body: h("p", {}, "Returned keys can be issued again, so return them only if nobody uses them."),
-    action: "Return keys",
-    danger: true,
-    async work() {
-      const { returned } = await call("POST", "v1/keys/return", taken);
-      toast(`Returned ${plural(returned, "key")}`);
+// giveBack returns keys of a batch on the page. Without one, it also asks for the receipt.
+export const giveBack = (taken) => returnKeys(taken, dropReturned);
 
-      const heading = el.closest("section").querySelector("h1");
-      el.remove();
-      return heading;
-    },
-  });
+// dropReturned removes keys from their batch, so that no later download has them. It returns the element to focus.
+function dropReturned({ keys, receipt }) {
+  const el = [...$("taken").children].find((child) => takenOf.get(child).receipt === receipt);
+  if (!el) return null;
+
+  const taken = takenOf.get(el);
+  const ignoresCase = allKeyspaces().find((k) => k.name === taken.keyspace)?.case_insensitive;
+  const plain = (key) => (ignoresCase ? key.toLowerCase() : key);
+  const returned = new Set(keys.map(plain));
+  const left = taken.keys.filter((key) => !returned.has(plain(key)));
+
+  const heading = el.closest("section").querySelector("h1");
+  el.replaceWith(...(left.length > 0 ? [panel({ ...taken, keys: left })] : []));
+  return heading;
 }

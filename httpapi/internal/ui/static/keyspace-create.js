@@ -1,5 +1,5 @@
 // The dialog for a new key space. The node validates its name and alphabet.
-import { call } from "./api.js";
+import { call, detailed } from "./api.js";
 import { ask } from "./dialog.js";
 import { h, render } from "./dom.js";
 import { about } from "./format.js";
@@ -26,7 +26,7 @@ const longSize = 9e15; // the keys of every long form
 
 const verbatim = { autocomplete: "off", autocapitalize: "off", spellcheck: false };
 
-// createKeyspace calls created with the new key space when the dialog has closed.
+// createKeyspace calls created with the key space when the dialog has closed, also if it has existed before.
 export function createKeyspace({ redeemable }, created) {
   const body = fields(redeemable, allKeyspaces() ?? []);
   body.oninput = () => draw(body);
@@ -39,11 +39,17 @@ export function createKeyspace({ redeemable }, created) {
       const wanted = request(body, redeemable);
       if (!wanted.name) throw mistake("name", `enter one, such as ${control(body, "name").placeholder}`);
 
-      const space = await call("POST", "v1/keyspaces", wanted).catch((error) => {
-        throw error.code === "keyspaces_meet" ? overlap(body, error) : error;
+      const { answer: space, status } = await call("POST", "v1/keyspaces", wanted, { format: detailed }).catch((error) => {
+        throw explain(error, body, wanted);
       });
       remember(space);
       dialog.signal.addEventListener("abort", () => created(space));
+
+      if (status !== 201) {
+        body.hidden = true;
+        const wayBack = space.retired ? " It is retired: to use it again, choose “Bring back” on its page under Keys." : "";
+        return dialog.finish(`${space.name} exists already, so nothing was created.${wayBack}`);
+      }
 
       // A note needs more time to read than a toast gives.
       const text = `Created ${space.name}: ${about(space.size)} keys`;
@@ -175,6 +181,16 @@ function storage(digits) {
   if (digits <= 15) return `${digits} digits need a bigint column.`;
   if (digits <= 18) return `${digits} digits need a bigint column. JavaScript and Excel would round them.`;
   return `${digits} digits are too many for a bigint column: store them as text.`;
+}
+
+// explain rewords the refusals that name the settings as the API does.
+function explain(error, body, { name, alphabet, length }) {
+  if (error.code === "keyspaces_meet") return overlap(body, error);
+  if (error.code === "keyspace_exists") return mistake("name", `${name} exists already, with other settings; choose another name`);
+
+  const lengths = lengthsOf(charactersOf(alphabet));
+  const hasWrongLength = error.status === 400 && lengths.length > 0 && !lengths.includes(length);
+  return hasWrongLength ? mistake("length", `this alphabet allows ${lengths[0]} to ${lengths.at(-1)} characters`) : error;
 }
 
 // overlap rewords the refusal keyspaces_meet, and points to the box that avoids it if the cluster offers that.

@@ -1,12 +1,13 @@
 // The Keys view: a table of the key spaces, with those that need attention first.
 import { $, button, h, icon, put, render } from "./dom.js";
 import { count, percent, plural } from "./format.js";
-import { offersKeys, showTakenIn, takeKeys } from "./keys.js";
+import { giveBack, offersKeys, showTakenIn, takeKeys } from "./keys.js";
 import { actionsOf } from "./keyspace-actions.js";
 import { createKeyspace } from "./keyspace-create.js";
 import { emblem, example, forecast, issued, left, stateBadge, trouble } from "./keyspace-parts.js";
 import { allKeyspaces, onKeyspaces } from "./keyspaces.js";
 import { hashOf, replace } from "./router.js";
+import { mayTake } from "./session.js";
 import { cell, menuCell, pager, trait } from "./table.js";
 
 const pageSize = 50;
@@ -18,6 +19,7 @@ const change = (params) => replace(hashOf("keys", given({ ...shown, page: "", ..
 
 search.addEventListener("input", () => change({ q: search.value.trim() }));
 $("take-keys").addEventListener("click", () => takeKeys());
+$("return-keys").addEventListener("click", () => giveBack());
 $("new-space").addEventListener("click", () => createKeyspace({ redeemable: false }, ({ name }) => {
   if (!$("keys").hidden) location.assign(`#keys/${name}`);
 }));
@@ -43,6 +45,7 @@ function draw() {
 
   put($("space-count"), plural(found.length, wantsRetired ? "retired key space" : "key space"));
   $("take-keys").hidden = !all.some(offersKeys);
+  $("return-keys").hidden = !all.some((k) => !k.redeemable && mayTake(k));
   $("space-tools").hidden = all.length === 1 && retired === 0 && !words && !wantsRetired;
   render($("space-kinds"), (retired > 0 || wantsRetired) && [
     button({ ariaPressed: String(!wantsRetired), onclick: () => change({ show: "" }) }, "In use"),

@@ -1,9 +1,11 @@
 // The dialogs for selected links. Each takes their filter, their amount in words, and the done of inSteps.
 import { ask } from "./dialog.js";
-import { h } from "./dom.js";
+import { h, put } from "./dom.js";
+import { idOf } from "./domain-names.js";
 import { plural } from "./format.js";
-import { pauseHint, restoreHint } from "./link-edit.js";
+import { pauseHint } from "./link-edit.js";
 import { Fields } from "./link-fields.js";
+import { Copy, mostCopied, mostNamed, names, readOwn, undoHint } from "./link-undo.js";
 import { labels } from "./problem.js";
 import { inSteps, leftOut, runSteps } from "./steps.js";
 import { TagInput } from "./tag-input.js";
@@ -41,8 +43,17 @@ export function resumeLinks({ filter, amount }, done) {
 
 export function deleteLinks({ filter, amount }, done) {
   const path = "v1/links/bulk/delete";
-  const remove = inSteps({ path, request: () => filter, verb: "Deleted", done });
+  const remove = inSteps({ path, request: () => filter, verb: "Deleted", done: offerUndo });
+  const keys = h("p", { className: "hint", hidden: !filter.keys }, filter.keys && names(filter.keys));
+  const wayBack = h("p", {}, undoHint());
+  let copy = filter.keys && new Copy(filter); // none if there are too many links
   let announced; // the number of links that the user is about to confirm
+
+  async function offerUndo(complete, sum) {
+    done(complete);
+    const panel = await copy?.offer(complete && !sum.undercounted ? sum.count : undefined);
+    panel?.scrollIntoView({ block: "nearest" });
+  }
 
   async function count(dialog) {
     const sum = { count: 0 };
@@ -54,6 +65,8 @@ export function deleteLinks({ filter, amount }, done) {
 
   function announce(dialog, sum) {
     announced = sum.count;
+    copy = announced <= mostCopied ? new Copy(filter) : null;
+    if (!copy) put(wayBack, `There is no Undo for more than ${plural(mostCopied, "link")}. Export them first, so that an admin can put them back.`);
     dialog.report(`${plural(sum.count, "link")} will be deleted. ${leftOut(sum)}`);
   }
 
@@ -63,6 +76,10 @@ export function deleteLinks({ filter, amount }, done) {
     if (dialog.signal.aborted) return;
     if (!sum.count) return dialog.finish(`There is nothing to delete. ${leftOut(sum)}`);
     filter = { ...filter, created_before: new Date(sum.newest + 1).toISOString() };
+
+    const first = await readOwn(filter, Math.min(mostNamed, sum.count), { signal: dialog.signal });
+    put(keys, names(first.map(idOf), sum.count));
+    keys.hidden = false;
     announce(dialog, sum);
   }
 
@@ -77,12 +94,14 @@ export function deleteLinks({ filter, amount }, done) {
       }
       announced = 0; // another try resumes the deletion
     }
+
+    await copy?.read(dialog);
     return remove(dialog);
   }
 
   ask({
     title: `Delete ${amount}?`,
-    body: [h("p", {}, "Deleted links stop working, and no new link gets their keys."), restoreHint(), pauseHint()],
+    body: [keys, h("p", {}, "Deleted links stop working, and no new link gets their keys."), wayBack, pauseHint()],
     instead: { text: "Pause instead", run: () => pauseLinks({ filter, amount }, done) },
     action: "Delete",
     danger: true,

@@ -6,8 +6,10 @@ import { idOf, linkPath } from "./domain-names.js";
 import { bare, when } from "./format.js";
 import { Fields, same } from "./link-fields.js";
 import { obstacle } from "./link-parts.js";
+import { Copy, undoHint } from "./link-undo.js";
 import { toast } from "./notify.js";
 import { labels, mistake } from "./problem.js";
+import { may } from "./session.js";
 import { UTMFields } from "./utm.js";
 
 const editable = ["url", "title", "tags", "not_before", "expires_at", "max_visits", "redirect", "password", "forward_query"];
@@ -81,23 +83,35 @@ export async function togglePause(link, done) {
   done();
 }
 
-export const restoreHint = () => h("p", {}, "Only an admin can put a link back: by entering its key as an alias, or from a backup.");
-
 export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps its key and its statistics, and you can undo it. A paused link still expires.");
 
 // deleteLink calls done after the deletion, and focuses the element that it returns. It calls paused if the user
 // pauses the link instead.
 export function deleteLink(link, done, paused) {
   const pausable = !link.paused && obstacle(link) !== "Expired";
+  const copy = new Copy({ keys: [idOf(link)] });
   ask({
     title: `Delete ${idOf(link)}?`,
-    body: [h("p", {}, `${bare(link.short_url)} will stop working, and no new link gets ${idOf(link)}.`), restoreHint(), pausable && pauseHint()],
+    body: [h("p", {}, `${bare(link.short_url)} will stop working, and no new link gets ${idOf(link)}.`), h("p", {}, undoHint()), pausable && pauseHint()],
     instead: pausable && { text: "Pause instead", run: () => togglePause(link, paused) },
     action: "Delete",
     danger: true,
-    async work() {
-      await call("DELETE", linkPath(link)).catch((error) => { if (error.code !== "link_not_found") throw error; });
-      toast(`Deleted ${idOf(link)}`);
+    async work({ signal }) {
+      await copy.read({ signal });
+      signal.onabort = null;
+      try {
+        await call("DELETE", linkPath(link));
+      } catch (error) {
+        if (error.code !== "link_not_found") {
+          // The link may be gone although the request has failed.
+          if (signal.aborted) copy.offer();
+          else signal.onabort = () => copy.offer();
+          throw error;
+        }
+      }
+
+      const hasWayBack = await copy.offer(copy.size);
+      toast(`Deleted ${idOf(link)}${hasWayBack ? `. ${may("admin") ? "Undo" : "Its file"} is above the list` : ""}`);
       return done();
     },
   });

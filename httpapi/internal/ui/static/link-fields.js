@@ -59,24 +59,28 @@ const kinds = {
 
 const labelled = (control, help) => h("label", { className: "field" }, labels[control.name], control, help && h("small", {}, help));
 
-function input(name, props = {}, { help, invalid, read = String, show = String } = {}) {
+function input(name, props = {}, { help, invalid, tooLarge, read = String, show = String } = {}) {
   const control = h("input", { name, autocomplete: "off", ...props });
   return {
     el: labelled(control, help),
     set(value) { control.value = value ? show(value) : ""; },
     get() {
-      if (!control.validity.valid) throw mistake(name, invalid); // an incomplete date would read as "never"
+      if (!control.validity.valid) throw mistake(name, (control.validity.rangeOverflow && tooLarge) || invalid); // an incomplete date would read as "never"
       return read(control.value.trim());
     },
   };
 }
 
+// With this maximum, a browser lets the user type only four digits of a year.
+export const latestTime = "9999-12-31T23:59";
+
 export const localTime = (text) => new Date(Date.parse(text) - new Date(text).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 
 // The control has local time in minutes, the API has UTC.
-const time = (name, help) => input(name, { type: "datetime-local" }, {
+const time = (name, help) => input(name, { type: "datetime-local", max: latestTime }, {
   help,
   invalid: "the date or the time is incomplete",
+  tooLarge: "enter a year of four digits",
   read: (text) => text && new Date(text).toISOString(),
   show: localTime,
 });

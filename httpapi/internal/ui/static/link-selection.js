@@ -36,12 +36,14 @@ export class Selection {
     $("select-none").onclick = end;
     const actions = { tags: changeTags, expiry: changeExpiry, owner: changeOwners, retarget, pause: pauseLinks, resume: resumeLinks, delete: deleteLinks };
     for (const [name, action] of Object.entries(actions)) {
-      $(`bulk-${name}`).onclick = () => action(this.#target(), (complete) => {
-        if (complete) end();
+      $(`bulk-${name}`).onclick = () => action(this.target(), (complete) => {
+        if (complete && name === "delete") end();
         reload();
       });
     }
   }
+
+  get isEmpty() { return !this.#everything && this.#keys.size === 0; }
 
   has(link) {
     return this.#everything ? mayChange(link) : this.#keys.has(idOf(link));
@@ -54,6 +56,15 @@ export class Selection {
 
   remove(key) {
     this.#keys.delete(key);
+  }
+
+  // follow drops the links that an action has moved off the page, so that the next action does not change them unseen.
+  // isOnlyPage says that links are all that match now.
+  follow(links, isOnlyPage) {
+    const shown = links.filter(mayChange).map((link) => idOf(link));
+    const kept = this.#everything ? shown : [...this.#keys].filter((key) => shown.includes(key) || (!isOnlyPage && !this.#onPage.includes(key)));
+    this.#keys = new Set(kept);
+    this.#everything &&= !isOnlyPage;
   }
 
   toggle(key, { target, shiftKey }) {
@@ -69,7 +80,7 @@ export class Selection {
     const here = links.filter((link) => this.has(link)).length;
     const wholePage = here > 0 && here === this.#onPage.length;
     Object.assign($("select-page"), { checked: wholePage, indeterminate: here > 0 && !wholePage });
-    $("bulk").hidden = !this.#everything && !this.#keys.size;
+    $("bulk").hidden = this.isEmpty;
     put($("selected"), this.#everything ? `All selected: ${this.#matching.amount}` : `${count(this.#keys.size)} selected`);
     $("select-matching").hidden = this.#everything || !matching;
     put($("select-matching"), `Select all (${matching?.amount})`);
@@ -86,7 +97,8 @@ export class Selection {
     this.#redraw();
   }
 
-  #target() {
+  // target returns {filter, amount}.
+  target() {
     return this.#everything ? this.#matching : { filter: { keys: [...this.#keys] }, amount: plural(this.#keys.size, "link") };
   }
 }

@@ -9,7 +9,7 @@ import { importLinks } from "./import.js";
 import { drawExact, findExact } from "./link-exact.js";
 import { same } from "./link-fields.js";
 import { hashWithoutFilter, showFilter } from "./link-filter.js";
-import { firstPage, pageSize, readPage } from "./link-pages.js";
+import { firstPage, pageSize, readPage, readTotal } from "./link-pages.js";
 import { row, visitsOf } from "./link-row.js";
 import { Selection } from "./link-selection.js";
 import { openMenu } from "./popup.js";
@@ -17,6 +17,7 @@ import { refresh, replace } from "./router.js";
 import { may } from "./session.js";
 
 const exactDelay = 200; // ms; most searches have ended by then
+const period = 3000; // ms between two updates of the visits
 
 let query = null; // {filter, order}
 let cursors = []; // of the pages after the first, up to the current one
@@ -27,7 +28,8 @@ let pinned = []; // new links, which are at the top in any order until the list 
 let created = null; // the link that showNew passes to showLinks
 let exact = []; // the links whose key is the search
 let progress = null; // of a search that is loading: {read, candidates}
-const selection = new Selection(draw, restart);
+let hasActed = false; // on the selection, since the page was read
+const selection = new Selection(draw, reloadAfterAction);
 
 export async function showLinks({ params, signal }) {
   const wanted = showFilter(params);
@@ -46,6 +48,27 @@ export async function showLinks({ params, signal }) {
     await load(signal);
     await pause(1000);
   } while (!signal.aborted && page.obstacle?.code === "index_building" && !cursors.length);
+  await updateRows(signal);
+}
+
+// updateRows keeps the visits up to date. It moves no row, because the user may be about to click one. A search can
+// take a while, so the updates use at most a twentieth of the time.
+async function updateRows(signal) {
+  for (let took = 0; !signal.aborted;) {
+    await pause(Math.max(period, 20 * took));
+    if (signal.aborted || document.hidden || status !== "ready") continue;
+
+    const start = performance.now();
+    const fresh = await readPage(query.filter, page.order, cursors.at(-1), { signal, background: true }).catch(() => null); // the banner reports a silent node
+    took = performance.now() - start;
+    if (!fresh || signal.aborted) continue;
+
+    const byID = new Map(fresh.links.map((link) => [idOf(link), link]));
+    const links = page.links.map((link) => byID.get(idOf(link)) ?? link);
+    if (same(links, page.links)) continue;
+    page.links = links;
+    draw();
+  }
 }
 
 async function pointOutExact(signal) {
@@ -81,6 +104,7 @@ async function load(signal) {
     if (cursors.length) Object.assign(page, await readPage(query.filter, page.order, cursors.at(-1), options));
     else page = await firstPage(query.filter, query.order, options);
     if (!page.links.length && cursors.pop()) return await load(signal);
+    if (hasActed) await followAction(signal);
     status = "ready";
     fault($("links-fault"), null);
   } catch (error) {
@@ -90,6 +114,12 @@ async function load(signal) {
     fault($("links-fault"), page.obstacle ? null : error);
   }
   drawAnswer();
+}
+
+async function followAction(signal) {
+  if (cursors.length) Object.assign(page, await readTotal(query.filter, signal));
+  selection.follow(page.links, !page.next && !cursors.length);
+  hasActed = false;
 }
 
 function partial(links, searched) {
@@ -110,6 +140,22 @@ function drawAnswer() {
 function restart() {
   cursors = [];
   refresh();
+}
+
+function reloadAfterAction() {
+  hasActed = true;
+  refresh();
+}
+
+const startImport = () => importLinks(restart, query.filter.domain);
+
+function startExport() {
+  if (!selection.isEmpty) {
+    const { filter, amount } = selection.target();
+    return exportLinks({ filter, amount: `the selection: ${amount}` });
+  }
+  const which = filtered() ? "the matching links" : "all links";
+  exportLinks({ filter: query.filter, amount: status === "ready" ? `${which}: ${total().replace(/ links?$/, "")}` : which });
 }
 
 const filtered = () => Object.keys(query.filter).length > 0;
@@ -163,7 +209,7 @@ function notice() {
 function emptyList() {
   if (filtered()) return [icon("search"), h("p", {}, "No links match."), h("a", { href: hashWithoutFilter() }, "Show all links")];
   if (!may("write")) return [icon("link"), h("p", {}, "No links yet.")];
-  return [icon("link"), h("p", {}, "No links yet. Paste a URL above."), h("button", { onclick: () => importLinks(restart) }, "Import a file")];
+  return [icon("link"), h("p", {}, "No links yet. Paste a URL above."), h("button", { onclick: startImport }, "Import a file")];
 }
 
 function drawPager(ready) {
@@ -184,6 +230,6 @@ function turn(to) {
 $("next").addEventListener("click", () => turn([...cursors, page.next]));
 $("previous").addEventListener("click", () => turn(cursors.slice(0, -1)));
 $("files").addEventListener("click", () => openMenu($("files"), [
-  may("write") && { text: "Import", symbol: "upload", run: () => importLinks(restart) },
-  { text: "Export", symbol: "download", run: () => exportLinks(query.filter) },
+  may("write") && { text: "Import", symbol: "upload", run: startImport },
+  { text: "Export", symbol: "download", run: startExport },
 ]));

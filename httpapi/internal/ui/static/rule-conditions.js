@@ -1,7 +1,7 @@
 // The conditions of redirect rules: their controls, and how they read.
 import { h } from "./dom.js";
 import { when } from "./format.js";
-import { localTime } from "./link-fields.js";
+import { latestTime, localTime } from "./link-fields.js";
 
 const devices = {
   mobile: "Phone or tablet", android: "Android", ios: "iOS", desktop: "Computer", windows: "Windows", macos: "macOS", linux: "Linux", chromeos: "ChromeOS",
@@ -24,7 +24,7 @@ function codes(type, placeholder) {
 const text = (value, placeholder) => h("input", { value, placeholder, autocomplete: "off", autocapitalize: "off" });
 
 const time = {
-  control: (value) => h("input", { type: "datetime-local", value: value && localTime(value) }),
+  control: (value) => h("input", { type: "datetime-local", max: latestTime, value: value && localTime(value) }),
   read: (value) => value && new Date(value).toISOString(),
   describe: (value) => when(value).textContent,
   help: "Your time zone",

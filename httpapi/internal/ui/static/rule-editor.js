@@ -141,6 +141,8 @@ class Rule {
     const rule = { url: webAddress(this.#url.value.trim()) };
     if (!this.#rows.length) throw wrong(this.#kind, "add a condition, or remove the rule");
     for (const { name, control, read } of this.#rows) {
+      if (control.validity.rangeOverflow) throw wrong(control, "enter a year of four digits");
+
       const value = read();
       if (!value.length) throw wrong(control, `complete “${conditions[name].label}”, or remove it`);
       rule[name] = name === "query" ? [...rule.query ?? [], value] : value;

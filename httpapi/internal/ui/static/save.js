@@ -4,8 +4,16 @@ import { toast } from "./notify.js";
 
 export const notCopied = "Not copied: the browser does not allow it";
 
-// hasUnsaved reports whether a reload would discard codes that only an admin can get again.
-export const hasUnsaved = () => Boolean(document.querySelector(".unsaved"));
+// unsaved marks what a reload would discard: "codes", which only an admin can get again, or "keys" with their receipt.
+export const unsaved = (kind, el) => {
+  el.classList.add("unsaved");
+  el.dataset.kind = kind;
+  return el;
+};
+
+export const unsavedKinds = () => [...new Set(Array.from(document.querySelectorAll(".unsaved"), (el) => el.dataset.kind))];
+
+export const hasUnsaved = () => unsavedKinds().length > 0;
 
 // copy writes to the clipboard, and shows and returns the outcome. Browsers allow the clipboard API only for https
 // and localhost; elsewhere execCommand still works.
@@ -33,3 +41,6 @@ export function download(name, parts) {
   h("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000); // no event says when the browser has read it
 }
+
+// downloadCSV adds a byte order mark. Without it, Excel reads a file in the code page of Windows.
+export const downloadCSV = (name, parts) => download(name, ["\ufeff", ...parts]);

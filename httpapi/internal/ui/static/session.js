@@ -6,11 +6,11 @@ import { learnDomains } from "./domain-names.js";
 import { fault, onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
-import { hasUnsaved } from "./save.js";
+import { hasRole, hideForbidden } from "./roles.js";
+import { hasUnsaved, unsavedKinds } from "./save.js";
 import { offerProvider } from "./sign-in.js";
 import { token } from "./token.js";
 
-const roles = ["", "read", "keys", "write", "editor", "admin"];
 let self = null; // the answer of /v1/tokens/self
 let shownTo; // the owner whose data the page holds
 
@@ -19,7 +19,7 @@ export const locked = () => Boolean(self?.auth && !self.role);
 // usesTokens is true unless the node has said that it requires none.
 export const usesTokens = () => !self?.role || Boolean(self.auth);
 
-export const may = (role = "") => roles.indexOf(self?.role ?? "") >= roles.indexOf(role);
+export const may = (role) => hasRole(self, role);
 
 // A token that is limited to a key space has no links, and one that is limited to a domain has no codes.
 export const limitedTo = (kind) => Boolean(self?.[kind]);
@@ -30,6 +30,8 @@ export const mayUse = (keyspace) => !keyspace.restricted || may("admin") || self
 export const checkoutSpace = () => self?.checkout && { name: self.keyspace };
 
 export const mayTake = (keyspace) => may("keys") && mayUse(keyspace) && !limitedTo("checkout");
+
+export const mayRevoke = (take) => may("admin") || (may("keys") && take.owner === self.owner);
 
 export const mayChangeOwners = () => Boolean(self?.auth) && may("editor");
 
@@ -58,15 +60,12 @@ async function introduce(secret) {
   return answer;
 }
 
-// become hides the elements that need tokens (data-auth), a higher role (data-needs), or no such limit (data-unless).
 function become(next) {
   if (JSON.stringify(next) === JSON.stringify(self)) return;
   self = next;
   shownTo ??= self.owner;
   if (self.owner && self.owner !== shownTo) return reload();
-  for (const el of document.querySelectorAll("[data-auth], [data-needs], [data-unless]")) {
-    el.hidden = ("auth" in el.dataset && !self.auth) || !may(el.dataset.needs) || limitedTo(el.dataset.unless);
-  }
+  hideForbidden(self);
   put($("role"), self.person ?? self.role ?? "");
   put($("account-kind"), self.person ? "Signed in as " : "Token: ");
   $("account").title = self.person ? `${self.owner} · ${self.role}` : "";
@@ -87,6 +86,10 @@ onSubmit(form, async (data) => {
   document.dispatchEvent(new Event("kgs-token"));
 });
 
+window.onbeforeunload = (event) => {
+  if (hasUnsaved()) event.preventDefault();
+};
+
 // Reloading removes everything that the token gave access to, from the screen and from memory. The browser must not
 // offer to stay.
 function reload() {
@@ -99,10 +102,21 @@ function forget() {
   reload();
 }
 
-// leaving returns an item of the menu. It asks first, because the page hides the codes once the token is gone.
+const losses = {
+  codes: "Some codes under Vouchers were not copied or downloaded. They stay valid, but only an admin can download them later.",
+  keys: "Some keys under Keys, or their receipt, were not copied or downloaded. Nobody can get them later, and without the receipt you cannot return the keys.",
+};
+
+// leaving returns an item of the menu. It asks first, because the page hides codes and keys once the token is gone.
 function leaving(text, work) {
-  const question = { title: "Discard the codes?", body: h("p", {}, "Some codes under Vouchers were not copied or downloaded. They stay valid, but only an admin can download them later."), action: text, danger: true };
-  return { text, symbol: "leave", run: () => (hasUnsaved() ? ask({ ...question, async work() { await work(); } }) : work()) };
+  const confirm = (kinds) => ask({
+    title: `Discard the ${kinds.join(" and ")}?`,
+    body: kinds.map((kind) => h("p", {}, losses[kind])),
+    action: text,
+    danger: true,
+    async work() { await work(); },
+  });
+  return { text, symbol: "leave", run: () => (hasUnsaved() ? confirm(unsavedKinds()) : work()) };
 }
 
 async function signOut() {
@@ -119,7 +133,7 @@ $("account").addEventListener("click", () => openMenu($("account"), self.person
   : [leaving("Forget the token", forget)]));
 token.onChange(async () => {
   if (!hasUnsaved()) return reload();
-  become({ auth: true }); // hides the codes until their owner is back
+  become({ auth: true }); // hides the codes and keys until their owner is back
   await learnSelf();
   document.dispatchEvent(new Event("kgs-token"));
 });

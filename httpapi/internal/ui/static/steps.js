@@ -20,7 +20,7 @@ export async function runSteps(path, { domain, ...body }, sum, { signal, progres
 }
 
 // inSteps returns the work of a dialog that posts request() to path. After an error, the next submit resumes.
-// Once the dialog is closed and the work has stopped, done learns whether the action is complete.
+// Once the dialog is closed and the work has stopped, done learns whether the action is complete, and the sum of its steps.
 export function inSteps({ path, request, verb, done }) {
   let sum = {};
   return async (dialog) => {
@@ -36,8 +36,8 @@ export function inSteps({ path, request, verb, done }) {
       if (sum.cursor) dialog.report(`${result()} so far. Try again to continue.`);
       throw error;
     } finally {
-      if (dialog.signal.aborted) done(complete);
-      else dialog.signal.onabort = () => done(complete);
+      if (dialog.signal.aborted) done(complete, sum);
+      else dialog.signal.onabort = () => done(complete, sum);
     }
     if (!dialog.signal.aborted && (sum.skipped || sum.failed)) return dialog.finish(`${result()}. ${leftOut(sum)}`);
     toast(complete ? result() : `Stopped. ${result()}`);

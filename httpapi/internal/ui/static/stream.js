@@ -5,32 +5,52 @@ import { secondOpinion } from "./second-opinion.js";
 
 const renewed = "renewed"; // abort reason of a healthy stream
 const period = 2000; // ms between two polls
+const staleAfter = 4000; // ms of silence; a stream has a heartbeat every second
 
 // watch follows the cluster until the page is closed. EventSource cannot send a token.
-// on.event(name, data, node), on.state("wait" | "live" | "lost", error).
+// on.event(name, data, node), on.state("wait" | "live" | "lost", error, time of the last contact).
 export function watch(on) {
   let stream = null; // AbortController of the open stream
   let wake = () => {};
   let failed = 0; // failed attempts since the last live stream
+  let isLive = false; // as on.state has last heard, for the open stream
+  let heardAt = new Date();
+  let timers = [];
+
+  const stopTimers = () => timers.forEach(clearTimeout);
+
+  // expect waits for the node's next word. A slow node keeps its stream long after the page is marked as stale.
+  function expect() {
+    stopTimers();
+    timers = [setTimeout(lose, staleAfter), setTimeout(() => stream.abort(), silence)];
+  }
+
+  function lose(error) {
+    isLive = false;
+    on.state("lost", error, heardAt);
+  }
+
+  function alive() {
+    heardAt = new Date();
+    failed = 0;
+    expect();
+    if (!isLive) on.state("live");
+    isLive = true;
+  }
 
   async function follow() {
     const abort = (stream = new AbortController());
-    let timer = 0;
-    const alive = () => {
-      clearTimeout(timer);
-      timer = setTimeout(() => abort.abort(), silence);
-    };
+    isLive = false;
     try {
-      alive();
+      expect();
       const response = await fetch(address("v1/cluster/watch"), { headers: authorization(), cache: "no-store", signal: abort.signal });
       if (!response.ok) {
         const error = await problemOf(response);
-        if (["wrong_keyspace", "forbidden"].includes(error.code)) return await poll(abort.signal, alive);
+        if (["wrong_keyspace", "forbidden"].includes(error.code)) return await poll(abort.signal);
         throw error;
       }
       const node = response.headers.get("X-Kgs-Node");
-      failed = 0;
-      on.state("live");
+      alive();
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       for (let text = ""; ;) {
         const { done, value } = await reader.read();
@@ -50,29 +70,30 @@ export function watch(on) {
         }
       }
     } finally {
-      clearTimeout(timer);
+      stopTimers();
       abort.abort();
     }
   }
 
   // deliver passes an event on. If its node is cut off, it passes on the majority's status instead, and returns true.
   async function deliver(name, data, node, signal) {
+    stopTimers(); // the page does not read the stream while it asks other nodes
     const other = name === "cluster" ? await secondOpinion(data, signal) : null;
+    expect();
+
     on.event(name, other?.status ?? data, other?.node ?? node);
     return other !== null;
   }
 
   // The stream has all key spaces, so a token that is limited to one must ask for the same data.
-  async function poll(signal, alive) {
-    for (let first = true; ; first = false) {
+  async function poll(signal) {
+    for (;;) {
       for (const [name, path] of [["cluster", "v1/cluster"], ["keyspaces", "v1/keyspaces?consistency=local"]]) {
         const response = await fetch(address(path), { headers: authorization(), cache: "no-store", signal });
         if (name === "keyspaces" && response.status === 403) continue; // a checkout's token
         if (!response.ok) throw await problemOf(response);
         await deliver(name, await response.json(), response.headers.get("X-Kgs-Node"), signal);
       }
-      failed = 0;
-      if (first) on.state("live");
       alive();
       await pause(period);
     }
@@ -93,7 +114,7 @@ export function watch(on) {
         await new Promise((done) => { wake = done; });
         continue;
       }
-      on.state("lost", error);
+      lose(error);
       await Promise.race([pause(Math.min(4000, 250 * 2 ** failed++) * (0.75 + Math.random() / 2)), new Promise((done) => { wake = done; })]);
     }
   }

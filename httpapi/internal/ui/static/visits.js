@@ -6,7 +6,7 @@ import { age, count, plural } from "./format.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
 import { refresh } from "./router.js";
-import { download } from "./save.js";
+import { downloadCSV } from "./save.js";
 import { chart, periodName, wallTime } from "./visits-chart.js";
 import { drawRange, rangeOf } from "./visits-range.js";
 
@@ -37,7 +37,7 @@ export function drawVisits(parent, view, params, choose) {
   render($("visit-figures"),
     fact("In this range", count(report.visits)), fact("All time", count(report.all_time.visits - (range.bots ? 0 : report.all_time.bots))),
     fact(range.bots ? "Bots, included" : "Bots, left out", count(report.bots)),
-    stats ? fact("Last visit", stats.last_visit ? age(stats.last_visit) : "Never")
+    stats ? fact("Last visit", lastVisit(stats))
       : fact(range.hourly ? "Most in an hour" : "Most in a day", count(Math.max(...periods.map(({ visits }) => visits)))));
   render($("chart"), chart(periods, range.hourly, report.tz));
   put($("visit-caveat"), report.approximate
@@ -47,6 +47,12 @@ export function drawVisits(parent, view, params, choose) {
   render($("top-links"), topLinks(view.top));
   drawDetails(report, stats ?? report.all_time);
   $("visit-files").onclick = (event) => openMenu(event.currentTarget, files(view));
+}
+
+// An import keeps the number of visits, but not their times.
+function lastVisit({ last_visit: time, visits }) {
+  if (time) return age(time);
+  return visits > 0 ? "Not known" : "Never";
 }
 
 function topLinks(answer) {
@@ -93,7 +99,7 @@ function files({ name, report, path, linksCSV }) {
   const item = (text, ending, request) => ({
     text,
     symbol: "download",
-    run: () => get(request, { format: file }).then((blob) => download(`visits-${name}-${ending}.csv`, [blob]), (error) => toast(`Not downloaded: ${error.message}`)),
+    run: () => get(request, { format: file }).then((blob) => downloadCSV(`visits-${name}-${ending}.csv`, [blob]), (error) => toast(`Not downloaded: ${error.message}`)),
   });
   return [
     item(`Visits by ${report.interval}`, `by-${report.interval}`, path({ format: "csv" })),

@@ -10,7 +10,7 @@ import { createKeyspace } from "./keyspace-create.js";
 import { allKeyspaces, onKeyspaces, remember } from "./keyspaces.js";
 import { toast } from "./notify.js";
 import { hashOf, refresh, replace } from "./router.js";
-import { checkoutSpace, may, mayTake, mayUse } from "./session.js";
+import { checkoutSpace, limitedTo, may, mayTake, mayUse } from "./session.js";
 
 const chooser = $("code-space");
 let chosen; // the key space; it stays while the user is in other views
@@ -49,9 +49,9 @@ function draw(wanted) {
   // The codes of a retired key space still work, but the view lists them only if the address asks for them.
   const offered = usable.filter((k) => !k.retired || k.name === wanted);
   const named = (name) => offered.find((k) => k.name === name);
-  chosen = named(wanted) ?? named(chosen?.name) ?? offered[0];
+  chosen = wanted ? named(wanted) : named(chosen?.name) ?? offered[0];
   offer(chooser, offered.map((k) => k.name), chosen?.name);
-  lookUpIn(chosen ? [chosen, ...usable.filter((k) => k !== chosen)] : usable);
+  lookUpIn(chosen ? [chosen, ...usable.filter((k) => k !== chosen)] : usable, all.filter((k) => !mayUse(k)));
 
   chooser.hidden = !chosen;
   $("issue-codes").hidden = !chosen || chosen.retired || !mayTake(chosen);
@@ -60,13 +60,19 @@ function draw(wanted) {
   $("code-card").hidden = !chosen || Boolean(checkout);
   put($("code-totals"), checkout ? "This token can only verify, redeem and undo." : totals(chosen));
   render($("lost"), all.filter((k) => k.redemptions_lost).map(warning));
-  render($("no-vouchers"), known && !chosen && h("div", { className: "empty" }, icon("ticket"), h("p", {}, explainNone(all, usable)),
+  render($("no-vouchers"), known && !chosen && h("div", { className: "empty" }, icon("ticket"), h("p", {}, wanted ? explainMissing(wanted, all) : explainNone(all, usable)),
+    wanted && offered.length > 0 && h("a", { href: "#vouchers" }, "Show the other vouchers"),
     may("admin") && button({ className: "primary", onclick: create }, "New key space")));
 }
 
 function totals(k) {
   if (!k?.codes) return "";
   return k.retired ? "retired" : `${count(k.codes.issued)} issued, ${count(k.codes.redeemed)} redeemed`;
+}
+
+function explainMissing(name, all) {
+  if (all.some((k) => k.name === name)) return `${name} is restricted to admins, and to tokens that are limited to it.`;
+  return `No key space for vouchers is called ${name}${limitedTo("keyspace") ? ", or this token may not use it" : ""}.`;
 }
 
 function explainNone(all, usable) {

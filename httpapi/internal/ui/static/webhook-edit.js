@@ -57,7 +57,7 @@ function settings(w) {
     (domain.length > 2 || w.domain) && field(labels.domain, domain),
     h("fieldset", {}, h("legend", {}, labels.events), boxes.map((box) => h("label", { className: "check" }, box, eventNames[box.value]))),
     field(labels.batch_size, batch, "Above 1, every request has a list of events."), field(labels.visits_interval, interval));
-  body.onchange = () => { interval.parentElement.hidden = !boxes.at(-1).checked; };
+  body.onchange = () => { interval.parentElement.hidden = !boxes.find((box) => box.value === "visits.counted").checked; };
   body.onchange();
   function read() {
     const events = boxes.filter((box) => box.checked).map((box) => box.value);

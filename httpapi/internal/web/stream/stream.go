@@ -40,9 +40,9 @@ const (
 	// open page of the UI.
 	maxStreams       = 64
 	maxClientStreams = 32
-	// maxSilence is the maximum time between two messages of a stream. It lets the client and
+	// MaxSilence is the maximum time between two messages of a stream. It lets the client and
 	// proxies detect a dead connection.
-	maxSilence = 10 * time.Second
+	MaxSilence = 10 * time.Second
 	// maxStall is how long a client may take to receive a message.
 	maxStall = 10 * time.Second
 )
@@ -58,7 +58,7 @@ func (h *Hub) Enter(c echo.Context) (leave func(), err error) {
 	switch {
 	case h.of[client] >= maxClientStreams:
 		h.metrics.LimitedStreams.Inc()
-		wait := int(maxSilence.Seconds()) // by then, a stream whose client is gone has been detected
+		wait := int(MaxSilence.Seconds()) // by then, a stream whose client is gone has been detected
 		return nil, problem.RateLimited(wait, "this client already has %d open streams at this node: close one, or try another node", maxClientStreams)
 	case h.open >= maxStreams:
 		return nil, problem.Busy.Errorf("this node already serves %d streams; try another node", maxStreams)
@@ -91,8 +91,9 @@ type Stream struct {
 	forget   func()
 }
 
-// Begin starts the response. It returns nil for HEAD requests, whose response is complete.
-func (h *Hub) Begin(c echo.Context) *Stream {
+// Begin starts the response, with a heartbeat at an interval of at most MaxSilence. It returns nil
+// for HEAD requests, whose response is complete.
+func (h *Hub) Begin(c echo.Context, beat time.Duration) *Stream {
 	w := c.Response()
 	header := w.Header()
 	header["Content-Type"] = typeEventStream
@@ -101,7 +102,7 @@ func (h *Hub) Begin(c echo.Context) *Stream {
 	if c.Request().Method == http.MethodHead {
 		return nil
 	}
-	e := &Stream{deadline: respond.DeadlineOf(c), hub: h, c: c, beat: time.NewTicker(maxSilence)}
+	e := &Stream{deadline: respond.DeadlineOf(c), hub: h, c: c, beat: time.NewTicker(beat)}
 	e.forget = h.drain.OnBegin(func() { e.deadline.Within(h.drain.Linger) }) // otherwise a blocked stream would delay the shutdown
 	return e
 }

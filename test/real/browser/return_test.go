@@ -1,0 +1,62 @@
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// A user returns some keys from their batch, and later others with the saved receipt.
+func TestReturningSomeKeys(t *testing.T) {
+	t.Parallel()
+	p := open(t, 360, single(t).URL+"/ui/#keys")
+	p.click("#take-keys")
+	p.confirm()
+	keys := strings.Fields(p.text("#taken pre"))
+
+	// The page asks before a reload until both files are saved.
+	check.DeepEqual(t, strings.Fields(p.download(func() { p.choose("#taken", "Download") })), keys)
+	p.shows("#taken .warn", "download the receipt before")
+	p.refuseReload()
+
+	p.choose("#taken", "Return keys")
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "Keys to return: enter at least one")
+	p.fill("dialog [name=chosen]", keys[1])
+	p.shows("dialog", "1 key will be returned")
+	p.accessible("return-keys")
+	p.confirm()
+	p.lists("#taken pre", strings.Join([]string{keys[0], keys[2], keys[3], keys[4]}, "\n"))
+	p.shows("#taken .warn", "download the receipt before")
+
+	receipt := p.download(func() { p.choose("#taken", "Download receipt") })
+	p.run(`setTimeout(() => location.reload())`)
+	p.until(`$("#return-keys") && !$("#taken li")`)
+
+	// One key that cannot be returned stops all.
+	p.click("#return-keys")
+	p.fill("dialog [name=receipt]", receipt)
+	p.fill("dialog [name=keys]", strings.Join(keys[:3], "\r\n"))
+	p.click("dialog .primary")
+	p.shows("dialog .fault", keys[1]+" was returned before. No key was returned")
+
+	p.fill("dialog [name=keys]", fmt.Sprintf("%s, %s %[1]s", keys[0], keys[2]))
+	p.confirm()
+	p.until(`document.querySelector("#spaces .col-issued").textContent === "2"`)
+	p.quiet("status of 409")
+}
+
+func TestSigningOutAsksAboutUnsavedKeys(t *testing.T) {
+	t.Parallel()
+	node, admin := guarded(t)
+	p := open(t, 1280, node.URL+"/ui/#keys")
+	p.signIn(admin, "admin")
+	p.click("#take-keys")
+	p.confirm()
+
+	p.click("#account")
+	p.choose("#menu", "Forget the token")
+	p.shows("dialog", "Discard the keys?")
+}
