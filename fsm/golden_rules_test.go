@@ -67,6 +67,7 @@ var ruleLogs = []ruleLog{
 	{18, "wrapped-codes", writeWrappedBatch, nil},
 	{19, "expired-link", writeLinkExpiredLongAgo, nil},
 	{19, "revoked-tokens", writeRestoreOfRevokedToken, nil},
+	{19, "second-limit", writeSecondVisitLimit, nil},
 }
 
 // KGS_UPDATE=1 writes missing files. Existing files never change.
@@ -195,6 +196,12 @@ func writeLinkExpiredLongAgo(g *goldenLog) {
 		g.apply(generate(digits, 1))
 	}
 	g.expect(pb.Code_LINK_NOT_FOUND, visit("sale"))
+}
+
+// Before RestartedVisits, a visit limit counts the visits under an earlier limit that was removed.
+func writeSecondVisitLimit(g *goldenLog) {
+	g.apply(limited("once", &pb.Link{MaxVisits: 1}), visit("once"))
+	g.apply(limitVisits("once", 0), limitVisits("once", 1))
 }
 
 // Before MarginPerRecovery, a new key space skips one margin, however many recoveries there were.

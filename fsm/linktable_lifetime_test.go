@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -19,6 +20,10 @@ func limited(alias string, link *pb.Link) *pb.Command {
 
 func visit(key string) *pb.Command { return cmd(&pb.VisitLink{Key: key}) }
 
+func limitVisits(key string, limit uint64) *pb.Command {
+	return cmd(&pb.UpdateLink{Key: key, MaxVisits: &limit})
+}
+
 func TestALinkHasExactlyItsVisits(t *testing.T) {
 	d := newDriver(t)
 	d.refused(pb.Code_LINK_NOT_FOUND, visit("a"))
@@ -29,13 +34,30 @@ func TestALinkHasExactlyItsVisits(t *testing.T) {
 		check.Equal(t, d.link("a").Visits, n+1)
 	}
 	d.refused(pb.Code_LINK_USED_UP, visit("a"))
-	d.ok(cmd(&pb.UpdateLink{Key: "a", MaxVisits: proto.Uint64(4)}))
+	d.ok(limitVisits("a", 4))
 	d.ok(visit("a"))
 	d.refused(pb.Code_LINK_USED_UP, visit("a"))
-	d.ok(cmd(&pb.UpdateLink{Key: "a", MaxVisits: proto.Uint64(0)}))
+	d.ok(limitVisits("a", 0))
 	check.Equal(t, d.ok(visit("a")).Link.Visits, uint64(4)) // without a limit, visits are not counted
 	d.ok(deleteLink("a"))
 	d.refused(pb.Code_LINK_NOT_FOUND, visit("a"))
+}
+
+func TestANewVisitLimitRestartsTheCount(t *testing.T) {
+	for set, want := range map[uint32]uint64{cmdset.RestartedVisits - 1: 2, cmdset.RestartedVisits: 0} {
+		d := driverOf(t, set)
+		d.ok(limited("a", &pb.Link{MaxVisits: 2}))
+		d.ok(visit("a"))
+		d.ok(visit("a"))
+
+		// Repeating or changing a limit keeps the count.
+		check.Equal(t, d.ok(limitVisits("a", 2)).Link.Visits, uint64(2))
+		check.Equal(t, d.ok(limitVisits("a", 3)).Link.Visits, uint64(2))
+
+		d.ok(limitVisits("a", 0))
+		check.Equal(t, d.ok(limitVisits("a", 3)).Link.Visits, want)
+		check.Equal(t, d.ok(visit("a")).Link.Visits, want+1)
+	}
 }
 
 // A visit whose response was lost counts once.

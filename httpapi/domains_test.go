@@ -255,12 +255,12 @@ func TestBatchCountsReplacements(t *testing.T) {
 	})
 }
 
-// A limit counts only the visits that are made while the link has one.
+// A limit counts only the visits since the link last had none.
 func TestVisitsLeft(t *testing.T) {
 	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		for _, step := range []struct{ limit, want string }{
-			{"0", `"version":1`}, {"3", `"visits":0,"visits_left":3`}, {"0", `"version":3`}, {"9", `"visits":2,"visits_left":7`}, {"1", `"visits":4,"visits_left":0`},
+			{"0", `"version":1`}, {"3", `"visits":0,"visits_left":3`}, {"0", `"version":3`}, {"9", `"visits":0,"visits_left":9`}, {"1", `"visits":2,"visits_left":0`},
 		} {
 			got := n.send("PATCH", "/v1/links/abc", `{"max_visits":`+step.limit+`}`).wantStatus(200).Body.String()
 			if !strings.Contains(got, step.want) || step.limit == "0" && strings.Contains(got, "visits") {

@@ -184,7 +184,7 @@ removes a visit limit.` + expiryHelp + rulesHelp,
 	flags.StringVar(&ttl, "ttl", "", "how long the link is valid from now on, such as 24h or 90d")
 	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the link expires, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	flags.StringVar(&notBefore, "not-before", "", "`TIME` before which the link does not redirect")
-	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects after which the link stops working; those made while it had no limit do not count")
+	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects after which the link stops working; the count starts at 0 if the link had no limit")
 	flags.BoolVar(&forward, "forward-query", false, "append the query of the request to the target URL, or not with --forward-query=false")
 	flags.Var((*ruleList)(&rules), "rule", "new redirect rule, replacing all existing ones; can be repeated")
 	secret.register(cmd)

@@ -269,6 +269,11 @@ const (
 	KeptByDefault = 20 // they are kept until an admin sets a retention
 )
 
+// The changes of command set 20 to visit limits.
+const (
+	RestartedVisits = 20 // the count restarts when a link without a limit gets one
+)
+
 // The changes of command set 20 to tokens.
 const (
 	RestoredRevocations = 20 // a restore revokes the tokens that the backup lists as revoked

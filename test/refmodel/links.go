@@ -477,6 +477,9 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	if m.since(5) {
 		link.Version++
 	}
+	if m.since(20) && old.MaxVisits == 0 && op.GetMaxVisits() != 0 {
+		link.Visits = 0
+	}
 
 	m.Links[key] = link
 	return &pb.Result{Key: key, Link: link}

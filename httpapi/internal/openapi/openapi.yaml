@@ -2457,7 +2457,7 @@ components:
         expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`. It is kept with its statistics for as long as `/v1/cluster/retention` says, by default for ever.'}
         ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. It sets `expires_at`. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
-        max_visits: &maxVisits {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
+        max_visits: &maxVisits {type: integer, format: int64, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. The count starts at 0 when a link without a limit gets one; changing the limit keeps the count. 0 means no limit.'}
         paused: &paused {type: boolean, description: 'A paused link returns 404 `link_paused`, but keeps its key and its statistics. false resumes it.'}
         forward_query: &forwardQuery {type: boolean, description: 'Redirects append the query of the request to the query of the URL. Parameters present in both appear twice.'}
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
@@ -2630,7 +2630,7 @@ components:
         rules: {type: array, items: Rule}
         has_password: {type: boolean}
         password_hash: {type: string, description: 'Only in lists with `include=password_hashes`, for links that the token may change.'}
-        visits: {type: integer, format: int64, description: 'The visits that count towards `max_visits`: those made while the link had a limit. Only for links with `max_visits`.'}
+        visits: {type: integer, format: int64, description: 'The visits that count towards `max_visits`: those made since the link last had no limit. Only for links with `max_visits`.'}
         visits_left: {type: integer, format: int64, description: How often the link can still be followed. Only for links with `max_visits`.}
         total_visits: {type: integer, format: int64, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
         people_visits: {type: integer, format: int64, description: 'All visits without those of bots; not a count of unique visitors. Only in a list with `include=people`.'}

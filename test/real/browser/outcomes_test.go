@@ -200,3 +200,26 @@ func TestTheIntervalOfAWebhook(t *testing.T) {
 	p.click(`dialog [value="code.undone"]`, `dialog [value="visits.counted"]`)
 	p.until(`$("[name=visits_interval]")`)
 }
+
+func TestAVisitLimitAfterAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "few", "--max-visits", "3")
+	for range 3 {
+		visit(t, node.URL+"/few", "")
+	}
+
+	p := open(t, 1280, node.URL+"/ui/#links/few")
+	limit := func(visits, want string) {
+		t.Helper()
+		p.choose("#link-actions", "Edit")
+		p.fill("dialog [name=max_visits]", visits)
+		p.confirm()
+		p.shows("#link-facts", "Visit limit "+want)
+	}
+
+	limit("4", "1 of 4 left")
+	limit("", "None")
+	limit("3", "3 of 3 left")
+	visit(t, node.URL+"/few", "")
+}

@@ -34,6 +34,9 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	if t.tx.Uses(cmdset.LinkVersions) {
 		link.Version++
 	}
+	if old.MaxVisits == 0 && link.MaxVisits != 0 && t.tx.Uses(cmdset.RestartedVisits) {
+		link.Visits = 0 // they counted towards a limit that was removed
+	}
 
 	t.attribute(link, op)
 	t.changeIndexes(key, old, link)
