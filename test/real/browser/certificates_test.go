@@ -14,7 +14,7 @@ func TestCertificates(t *testing.T) {
 	findBrowser(t)
 	ca := pebble.Start(t, 0)
 	ca.Resolve("typo.example", false)
-	node := proc.Layout{Nodes: 1, Args: ca.Args("s.example"), ArgsOf: ca.NodeArgs}.Start(t).Nodes[0]
+	node := proc.Layout{Nodes: 1, Args: append(ca.Args("s.example"), "--auth", "off"), ArgsOf: ca.NodeArgs}.Start(t).Nodes[0]
 	command(t, node, "", "domains", "add", "typo.example")
 	const row = `#domain-list [data-key="typo.example"]`
 	var p *page

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -161,6 +162,7 @@ func TestImportDialog(t *testing.T) {
 	p.shows("dialog .report", "Imported 1 link. Rejected 3 rows.")
 	p.shows(".rejected", "Line 4. Line 2 has another link with the alias go")
 	rejects := p.download(func() { p.choose("dialog", "Download") })
+	check.True(t, strings.HasPrefix(rejects, "\ufeff"), "the file has a byte order mark")
 	p.click("dialog [value=cancel]")
 	p.importFile(strings.NewReplacer("ftp:", "https:", "/2,go", "/2,two", ",many", ",3").Replace(rejects), "Imported 3 links.")
 	p.lists("#link-count", "4 links")

@@ -82,7 +82,7 @@ func TestTeam(t *testing.T) {
 	anns.shows("#chart .axis", "per hour, Asia/Tokyo")
 	anns.click("#visit-files")
 	hours := anns.download(func() { anns.choose("#menu", "Visits by hour") })
-	wantPeriods(t, strings.TrimPrefix(hours, "hour,visits\n"), "2006-01-02T15:04:05+09:00", time.Hour, start, 7)
+	wantPeriods(t, strings.TrimPrefix(hours, "\ufeffhour,visits\n"), "2006-01-02T15:04:05+09:00", time.Hour, start, 7)
 
 	for _, p := range []*page{anns, bobs} {
 		p.quiet("status of 401", "status of 50", "net::ERR_")

@@ -47,7 +47,7 @@ func TestVisits(t *testing.T) {
 	p.click("#visit-files")
 	if file := p.download(func() {
 		p.choose("#menu", "Visits by hour")
-	}); !strings.HasPrefix(file, "hour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
+	}); !strings.HasPrefix(file, "\ufeffhour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
 		t.Error(file)
 	}
 	p.choose("#visit-kinds", "Unknown keys")

@@ -10,7 +10,7 @@ import { load, readRejects, readRows } from "./import-file.js";
 import * as show from "./import-preview.js";
 import { Run, salt } from "./import-run.js";
 import { choiceLabels, formats, messageWords, noCodes, origin } from "./import-words.js";
-import { download } from "./save.js";
+import { download, downloadCSV } from "./save.js";
 import { may } from "./session.js";
 
 // importLinks calls done whenever it may have created links. domain is the first choice for rows that have none.
@@ -37,6 +37,8 @@ function choices() {
 
 // asRestored lets a row have the short code of a deleted link.
 const asRestored = (row) => (row.link?.alias ? { ...row, link: { ...row.link, history: { ...row.link.history, restore: true } } } : row);
+
+const saveRejects = ({ name, content }) => (name.endsWith(".csv") ? downloadCSV : download)(name, [content]);
 
 class ImportView {
   #input = h("input", { type: "file", name: "file" });
@@ -173,7 +175,7 @@ class ImportView {
     const rejected = rows.flatMap(({ line, reason, message, stops }, i) => (reason || reasons.has(i) ? [{ line, message, stops, reason: reason ?? reasons.get(i) }] : []));
     return show.rejections(title, rejected, async () => {
       this.#fault(null);
-      await readRejects(file, options, reasons).then(({ name, content }) => download(name, [content]), (error) => this.#fault(error));
+      await readRejects(file, options, reasons).then(saveRejects, (error) => this.#fault(error));
     });
   }
 
