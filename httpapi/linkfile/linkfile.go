@@ -1,28 +1,3 @@
-// Package linkfile reads the links in a file: a list of URLs, a table, or JSON, as written by kgs,
-// spreadsheets, databases and other link shorteners.
-//
-// Programs should not import this package: its names may change in any release.
-//
-// Package rowfile turns the file into rows of named cells. A column's name, or Options.Map, says what the
-// column means. If no name identifies the column of target URLs, that column is the only one that contains
-// URLs. In JSON, each object with a URL is a row. In a text that is not a table, each line is a URL. Open
-// determines the format from the first 1,000 lines. If the format is ambiguous, Open refuses the file, and
-// names the line, the cause and the option that helps.
-//
-// No value is dropped silently. Either the value is imported, or it is harmless and its column is reported
-// once as ignored, or its row is refused. Tables and JSON objects go through the same steps:
-//
-//  1. Fields, and the list products for the exports of other shorteners, map the names of columns to the
-//     fields of a link.
-//  2. A draft, which is a row that is being converted, reads the cells of these columns.
-//  3. draft.judge checks all other cells. It looks for a second target URL, and for the names in the list
-//     risks, which are columns that it would be dangerous to ignore.
-//
-// The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets
-// from evaluating the cells of an export.
-//
-// A File needs bounded memory for any number of rows, and the size of a row is limited. The
-// package prints nothing and does not use the network.
 package linkfile
 
 import (

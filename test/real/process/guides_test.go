@@ -91,7 +91,11 @@ loses_first_answer() {
 
 func TestGuideMovingIn(t *testing.T) {
 	t.Parallel()
-	guide{page: "docs/guides/moving-in.md", varies: []string{`\S+ s, \S+ links/s`}}.run(t)
+	guide{
+		page:    "docs/shortener/import-export.md",
+		section: "Try it",
+		varies:  []string{`\S+ s, \S+ links/s`},
+	}.run(t)
 }
 
 // patientAdmin retries what a busy machine can make fail, like insist.

@@ -32,7 +32,7 @@
 //  11. Let it survive an export and an import: cmd/kgs/links_export.go. In httpapi/linkfile: fields.go, draft.go,
 //     ownMembers, origins and hashLink. In cmd/kgs/internal/shortener/importer: overwrite.go and linkOfBackup. In
 //     the web UI: export.js, import-preview.js and import-run.js.
-//  12. Document it: docs/shortener/links.md, docs/shortener/reference/import.md, make reference.
+//  12. Document it: docs/shortener/links.md, docs/shortener/import-export.md, make reference.
 //
 // Some cases need more:
 //
