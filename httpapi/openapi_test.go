@@ -196,6 +196,10 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		var members, required []string
 		for _, field := range declaredType(t, goType).(*ast.StructType).Fields.List {
 			member, options := jsonTag(field)
+			if member == "-" {
+				continue
+			}
+
 			members = append(members, member)
 			if !strings.Contains(options, "omitempty") {
 				required = append(required, member)
