@@ -41,6 +41,7 @@ var changesOfOthers = map[string]struct{ query, body string }{
 	"PATCH /v1/links/:key":         {body: `{"title":"t"}`},
 	"DELETE /v1/links/:key":        {query: "&if_version=0"},
 	"DELETE /v1/links/:key/visits": {query: "&"},
+	"POST /v1/links/batch/update":  {body: `{"key":"KEY","title":"t"}`},
 	"POST /v1/links/bulk/delete":   {body: `{"keys":["KEY"]}`},
 	"POST /v1/links/bulk/update":   {body: `{"keys":["KEY"],"add_tags":["new"]}`},
 	"POST /v1/links/bulk/retarget": {body: `{"keys":["KEY"],"from":"https://a.example","to":"https://b.example"}`},

@@ -45,6 +45,7 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/tags":                 pb.Role_READ,
 	"POST /v1/links/batch":         pb.Role_WRITE,
 	"POST /v1/links/batch/preview": pb.Role_WRITE,
+	"POST /v1/links/batch/update":  pb.Role_WRITE,
 	"POST /v1/imports/rows":        pb.Role_WRITE,
 	"POST /v1/imports/rejects":     pb.Role_WRITE,
 	"GET /v1/links/:key":           pb.Role_READ,

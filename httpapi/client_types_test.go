@@ -37,7 +37,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"webhooks.webhookJSON", "client.Webhook", nil},
 		{"webhooks.webhookTestJSON", "client.WebhookTest", nil},
 		{"problem.Body", "client.Error", []string{
-			"type", "link", "invalidElements", "shortCode", "customSlug", "domain",
+			"type", "link", "existing", "invalidElements", "shortCode", "customSlug", "domain",
 			"field", "hint", "rule", "reserved", "due", "more_due", "message", // for forms
 		}},
 	} {

@@ -50,6 +50,7 @@ var expensiveRequests = []struct{ kind, method, target, body string }{
 	{"keyspaces", "POST", "/v1/keys/exclude", `{"keys":["aaaaaa"]}`},
 	{"batches", "POST", "/v1/links/batch", linkLine},
 	{"batches", "POST", "/v1/links/batch/preview", linkLine},
+	{"batches", "POST", "/v1/links/batch/update", `{"key":"abc","title":"t"}`},
 }
 
 func nodeWithALink(t *testing.T) *testNode {

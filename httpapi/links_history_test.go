@@ -118,7 +118,7 @@ func TestPreviewOfABatch(t *testing.T) {
 		for line, want := range map[string]string{
 			`{"url":"https://a.example/","alias":"new"}`:                         `{"key":"new",`,
 			`{"url":"https://a.example/","alias":"there"}`:                       `"link":{"key":"there",`,
-			`{"url":"https://b.example/","alias":"there"}`:                       `"code":"alias_taken","line":1}`,
+			`{"url":"https://b.example/","alias":"there"}`:                       `"code":"alias_taken","line":1,"existing":{"key":"there",`,
 			`{"url":"https://a.example/","alias":"a","domain":"gone.example"}`:   `"code":"domain_not_found"`,
 			`{"url":"https://a.example/","alias":"a","expires_at":"1999-01-01"}`: `"code":"invalid_times"`,
 			`{"url":"https://a.example/"}`:                                       "only a link with an alias",

@@ -159,6 +159,7 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/links", read, anyDomains, links, s.links.List, listParams...),
 		route("POST /v1/links/batch", write, batch, batches, s.links.CreateBatch),
 		route("POST /v1/links/batch/preview", write, batch, s.gate.Fresh(batches), s.links.PreviewBatch),
+		route("POST /v1/links/batch/update", write, batch, batches, s.links.UpdateBatch),
 		route("POST /v1/links/bulk/delete", write, anyDomains, bulks, s.links.BulkDelete),
 		route("POST /v1/links/bulk/update", write, anyDomains, bulks, s.links.BulkUpdate),
 		route("POST /v1/links/bulk/retarget", write, anyDomains, bulks, s.links.Retarget),

@@ -126,6 +126,12 @@ func changes() map[string]change {
 			status:   200,
 			replayed: true,
 		},
+		"POST /v1/links/batch/update": {
+			path:     "/v1/links/batch/update",
+			body:     strings.Repeat(`{"key":"abc","url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", batchLines),
+			status:   200,
+			replayed: true,
+		},
 		"POST /v1/links/bulk/delete": {path: bulkPath, body: `{"tag":"t"}`, status: 200},
 		"PATCH /v1/links/:key":       {path: "/v1/links/abc", body: link, status: 200, replayed: true},
 		"DELETE /v1/links/:key":      {path: "/v1/links/abc", status: 204, replayed: true, gone: 404},

@@ -401,7 +401,7 @@ paths:
       summary: Compare a batch with the links that exist
       description: |
         Answers like `POST /v1/links/batch`, but creates nothing. Each line needs an `alias`. If the alias already has a link, the line gets `alias_taken`.
-        If that link is exactly what the line asks for, the error also has the member `link`. The preview does not check whether an alias without a link is free.
+        If that link is exactly what the line asks for, the error also has the member `link`, and otherwise usually `existing`. The preview does not check whether an alias without a link is free.
       requestBody:
         content:
           application/x-ndjson: {schema: {type: string, description: 'One NewLink per line.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go\"}\n"}
@@ -413,6 +413,27 @@ paths:
               schema: {type: string}
               example: |
                 {"key":"go","short_url":"http://127.0.0.1:8080/go","url":"https://go.dev/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":true}
+  /v1/links/batch/update:
+    post:
+      tags: [links]
+      operationId: changeLinks
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Give many links their own changes
+      description: |
+        The body has one change per line, at most 1,000 lines and 16 MiB. Each line succeeds or fails on its own, like `PATCH /v1/links/{key}`.
+        A line cannot set a `password`, only a `password_hash`. With an `Idempotency-Key`, the unchanged batch can be retried.
+      parameters: [Idempotency-Key]
+      requestBody:
+        content:
+          application/x-ndjson: {schema: {type: string, description: 'One JSON object per line: LinkChanges with the members of ChangeExtras.'}, example: "{\"key\":\"go\",\"url\":\"https://go.dev/doc/\"}\n"}
+      responses:
+        '200':
+          description: One line per change, in the order of the batch. Each is the changed Link, or a Problem with its `line`.
+          content:
+            application/x-ndjson:
+              schema: {type: string}
+              example: |
+                {"key":"go","short_url":"http://127.0.0.1:8080/go","url":"https://go.dev/doc/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":true,"updated_at":"2026-11-25T08:02:41.310Z","version":1}
   /v1/links/bulk/delete:
     post:
       tags: [links]
@@ -2201,6 +2222,7 @@ components:
         due: {type: integer, format: int64, minimum: 1, description: 'With `links_due`, how many links would be deleted.'}
         more_due: {type: boolean, description: 'Counting has stopped at `due`, so there may be more.'}
         link: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it is exactly what the line asks for, for example because an earlier request created it.'}
+        existing: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it differs from the line. It can be absent, for example after 2 MiB of such links.'}
         message: {$ref: '#/components/schemas/ImportMessage', description: 'For a file to import: `detail` as data, if it names flags.'}
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
@@ -2498,6 +2520,13 @@ components:
       properties:
         idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII. Keys that start with `kgs-row:` are reserved for imports.'}
         receipt_line: {type: integer, format: int64, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
+    ChangeExtras:
+      type: object
+      description: The fields that name the link in a line of a batch of changes.
+      required: [key]
+      properties:
+        key: {type: string}
+        domain: {type: string, description: 'By default, that of the request.'}
     ImportForm:
       type: object
       additionalProperties: false

@@ -98,6 +98,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"PreviewLinks": func(ctx context.Context, c *client.Client) error {
 		return second(c.PreviewLinks(ctx, []client.NewLink{{URL: "https://a.example/", Alias: "mine"}}))
 	},
+	"ChangeLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.ChangeLinks(ctx, []client.KeyedChange{{Key: "mine", LinkChange: client.LinkChange{Title: new("t")}}}))
+	},
 	"UpdateLink": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateLink(ctx, "mine", client.LinkChange{Title: new(string)}))
 	},

@@ -240,8 +240,8 @@ type Update struct {
 	Restore bool
 }
 
-// DecodeUpdate decodes and checks changes to a link.
-func DecodeUpdate(own *site.Site, by Creator, body []byte, r *http.Request) (*Update, error) {
+// DecodeUpdate decodes and checks changes to a link. extras are further fields that the body may have.
+func DecodeUpdate(own *site.Site, by Creator, body []byte, r *http.Request, extras ...strictjson.Field) (*Update, error) {
 	var f Fields
 	var version *uint64
 	var allowExpired, restore bool
@@ -251,7 +251,7 @@ func DecodeUpdate(own *site.Site, by Creator, body []byte, r *http.Request) (*Up
 		strictjson.Bool("allow_expired", &allowExpired),
 		strictjson.Bool("restore", &restore))
 
-	if err := strictjson.Decode(body, strictjson.NullIsWrong, fields...); err != nil {
+	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(fields, extras...)...); err != nil {
 		return nil, err
 	}
 	if restore && !by.IsAdmin {

@@ -150,6 +150,7 @@ type Body struct {
 
 	Message         any      `json:"message,omitempty"`
 	Link            any      `json:"link,omitempty"`            // in a batch, the existing link with this alias
+	Existing        any      `json:"existing,omitempty"`        // the same, if it differs from the requested one
 	InvalidElements []string `json:"invalidElements,omitempty"` // this and the next two only in Shlink's API
 	ShortCode       string   `json:"shortCode,omitempty"`
 	CustomSlug      string   `json:"customSlug,omitempty"`

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -46,24 +45,41 @@ func (e lookupError) Unwrap() error { return e.err }
 
 func (e lookupError) Is(target error) bool { return target == client.ErrOutcomeUnknown }
 
-// checkAll turns answers into results, and fetches the links of ambiguous answers. If the
-// cluster stops responding, the remaining results are unresolved.
+// checkAll turns answers into results, and overwrites the links that need it.
 func (im *importer) checkAll(ctx context.Context, rows []linkfile.Row, answers []client.BatchResult) []rowResult {
+	results := make([]rowResult, len(rows))
+	var planned, ambiguous []int
+	for i, a := range answers {
+		switch {
+		case im.keyToFetch(rows[i].Link, a) == "":
+			results[i] = im.resultOf(rows[i].Link, a)
+		case a.Existing == nil, a.Existing.HasPassword, rows[i].Link.Password != "": // passwords need requests of their own
+			ambiguous = append(ambiguous, i)
+		default:
+			results[i] = im.settle(ctx, *a.Existing, rows[i], a)
+		}
+		if results[i].change != nil {
+			planned = append(planned, i)
+		}
+	}
+
+	ambiguous = append(ambiguous, im.overwriteAll(ctx, results, planned)...)
+	im.checkEach(ctx, rows, answers, results, ambiguous)
+	return results
+}
+
+// checkEach fetches the links of the answers at these indexes, and sets their results. If the
+// cluster stops responding, the remaining results are unresolved.
+func (im *importer) checkEach(ctx context.Context, rows []linkfile.Row, answers []client.BatchResult, results []rowResult, indexes []int) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 
-	results := make([]rowResult, len(rows))
 	var checks sync.WaitGroup
-	for i, a := range answers {
-		key := im.keyToFetch(rows[i].Link, a)
-		if key == "" {
-			results[i] = im.resultOf(rows[i].Link, a)
-			continue
-		}
+	for _, i := range indexes {
 		im.checks <- struct{}{}
 		checks.Go(func() {
 			defer func() { <-im.checks }()
-			results[i] = im.check(ctx, rows[i], a, key)
+			results[i] = im.check(ctx, rows[i], answers[i])
 			if results[i].unresolved && isRetryable(results[i].err) {
 				giveUp(errors.Unwrap(results[i].err))
 			}
@@ -71,7 +87,6 @@ func (im *importer) checkAll(ctx context.Context, rows []linkfile.Row, answers [
 	}
 
 	checks.Wait()
-	return results
 }
 
 // keyToFetch returns the key of the link that the importer must fetch to interpret an answer, or "" if the
@@ -142,7 +157,8 @@ func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt
 
 // check fetches the link of an ambiguous answer. If the alias was taken, settle compares that link
 // with the row.
-func (im *importer) check(ctx context.Context, row linkfile.Row, a client.BatchResult, key string) rowResult {
+func (im *importer) check(ctx context.Context, row linkfile.Row, a client.BatchResult) rowResult {
+	key := im.keyToFetch(row.Link, a)
 	var link client.Link
 	err := context.Cause(ctx)
 	if err == nil {
@@ -159,10 +175,14 @@ func (im *importer) check(ctx context.Context, row linkfile.Row, a client.BatchR
 	switch {
 	case err != nil && !missing:
 		return rowResult{err: lookupError{key, cmp.Or(context.Cause(ctx), err)}, unresolved: true}
-	case a.Err != nil && (missing || !strings.EqualFold(link.Key, row.Link.Alias)): // a lookup forgives typing errors
+	case a.Err != nil && missing:
 		return rowResult{err: a.Err}
 	case a.Err != nil:
-		return im.settle(ctx, link, row, a)
+		result := im.settle(ctx, link, row, a)
+		if result.change != nil {
+			return im.overwriteOne(ctx, result)
+		}
+		return result
 	case missing:
 		return rowResult{link: a.Link, err: errDeleted}
 	}

@@ -3,6 +3,7 @@ package importer
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"slices"
@@ -26,7 +27,12 @@ func (e differsError) Error() string {
 }
 
 // settle decides about a row whose key has a link already. taken is the cluster's answer to the row.
+// The caller must send the change of the result, if it has one.
 func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.Row, taken client.BatchResult) rowResult {
+	if !strings.EqualFold(link.Key, row.Link.Alias) { // a lookup forgives typing errors
+		return rowResult{err: taken.Err}
+	}
+
 	want := row.Link
 	want.Rules = row.RulesOver(link.Rules)
 	if err := im.predict.checkChangedTargets(link, want); err != nil {
@@ -57,7 +63,7 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	case len(fields) == 0:
 		return im.existing(&link, want)
 	case im.overwrite:
-		return im.overwriteLink(ctx, link, want, fields, row.LastEdit)
+		return planOverwrite(link, want, fields, row.LastEdit)
 	case want.History.Restore:
 		return rowResult{err: differsError{fields, want.History.UpdatedAt.After(link.UpdatedAt)}}
 	}
@@ -119,27 +125,82 @@ func (im *importer) hasOtherOwner(link client.Link, want client.NewLink) bool {
 	return (im.overwrite || want.History.Restore) && owner != nil && *owner != link.Owner
 }
 
-// overwriteLink gives a link the values of its row. fields are those that differ, and lastEdit is
-// that of the row.
-func (im *importer) overwriteLink(ctx context.Context, link client.Link, want client.NewLink, fields []string, lastEdit *time.Time) rowResult {
-	name := link.Name()
+// planOverwrite returns the result of giving a link the values of its row, with the change for that. fields are
+// those that differ, and lastEdit is that of the row.
+func planOverwrite(link client.Link, want client.NewLink, fields []string, lastEdit *time.Time) rowResult {
 	lost := lossesOf(link, want, fields)
 	if lastEdit != nil && wasEditedAfter(link, *lastEdit) {
 		lost = append(lost, laterEdit)
 	}
+	return rowResult{link: &link, overwritten: fields, lost: lost, change: new(changeTo(want, fields))}
+}
 
-	err := im.retry(ctx, func(ctx context.Context) (err error) {
-		link, err = im.api.UpdateLink(ctx, name, changeTo(want, fields))
-		return err
-	})
+// done returns a planned result after its change has produced link.
+func (r rowResult) done(link *client.Link) rowResult {
+	r.link, r.change = link, nil
+	return r
+}
 
-	switch {
-	case err == nil:
-		return rowResult{link: &link, overwritten: fields, lost: lost}
-	case isRetryable(err):
-		return rowResult{err: fmt.Errorf("overwriting %s: %w", name, err), unresolved: true}
+// failed returns a planned result after its change has failed.
+func (r rowResult) failed(err error) rowResult {
+	if isRetryable(err) {
+		return rowResult{err: fmt.Errorf("overwriting %s: %w", r.link.Name(), err), unresolved: true}
 	}
 	return rowResult{err: err}
+}
+
+// overwriteOne sends the change of a result.
+func (im *importer) overwriteOne(ctx context.Context, planned rowResult) rowResult {
+	var link client.Link
+	err := im.retry(ctx, func(ctx context.Context) (err error) {
+		link, err = im.api.UpdateLink(ctx, planned.link.Name(), *planned.change)
+		return err
+	})
+	if err != nil {
+		return planned.failed(err)
+	}
+	return planned.done(&link)
+}
+
+// overwriteAll sends the changes of the results at these indexes in one batch. It returns the indexes of those
+// that were refused, which the caller must look up and settle again. That covers a link that somebody has edited
+// since the comparison, and a node of 0.13.0, which has no such batches.
+func (im *importer) overwriteAll(ctx context.Context, results []rowResult, indexes []int) (refused []int) {
+	if len(indexes) == 0 {
+		return nil
+	}
+
+	changes := make([]client.KeyedChange, len(indexes))
+	for at, i := range indexes {
+		link := results[i].link
+		changes[at] = client.KeyedChange{Key: link.Key, Domain: link.Domain, LinkChange: *results[i].change}
+		changes[at].IfVersion = &link.Version
+	}
+
+	answers := make([]client.BatchResult, len(changes))
+	var last error // of the last attempt
+	key := client.WithIdempotencyKey(rand.Text())
+	err := im.retry(ctx, func(ctx context.Context) error {
+		got, err := im.api.ChangeLinks(ctx, changes, key)
+		last = err
+		if got != nil {
+			answers, last = got, firstRetryable(got)
+		}
+		return last
+	})
+
+	hasGivenUp := last != nil && isRetryable(last)
+	for at, i := range indexes {
+		switch {
+		case answers[at].Link != nil:
+			results[i] = results[i].done(answers[at].Link)
+		case hasGivenUp:
+			results[i] = results[i].failed(err)
+		default:
+			refused = append(refused, i)
+		}
+	}
+	return refused
 }
 
 // changeTo returns the change that gives these fields of a link the values of want.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -20,6 +21,10 @@ func (p previewStore) CreateLinks(ctx context.Context, links []client.NewLink, _
 
 func (previewStore) UpdateLink(context.Context, string, client.LinkChange, ...client.Option) (client.Link, error) {
 	return client.Link{}, nil
+}
+
+func (previewStore) ChangeLinks(_ context.Context, changes []client.KeyedChange, _ ...client.Option) ([]client.BatchResult, error) {
+	return slices.Repeat([]client.BatchResult{{Link: &client.Link{}}}, len(changes)), nil
 }
 
 // survey is what a run would do. A question shows it.
