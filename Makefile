@@ -254,7 +254,7 @@ report: ## bin/report/report.html about all parts of the proof; a part without a
 ##@ Generate
 
 reference: ## generates docs/reference from the program; make test fails if it is out of date
-	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/node/serve ./httpapi
+	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/node/serve ./httpapi ./httpapi/internal/shortener/visits
 
 screenshots: ## the pictures in docs/images, with invented data; needs Chromium
 	cd test/real/browser && KGS_SCREENSHOTS="$(CURDIR)/docs/images" go test -vet=off -count=1 -run '^TestScreenshots$$' .

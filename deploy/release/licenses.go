@@ -15,6 +15,9 @@ import (
 // licenseFile also matches names such as LICENSE.Golang and LICENSE-MIT.txt.
 var licenseFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([-.].*)?$`)
 
+// crawlerLicense covers lists that the program contains without their module.
+const crawlerLicense = "httpapi/internal/shortener/visits/LICENSE.crawlerdetect"
+
 // module is a dependency of the program.
 type module struct {
 	dir     string
@@ -63,6 +66,12 @@ func (r *release) collectLicenses(p platform) (tree, error) {
 			text = fmt.Appendf(text, "\n======== %s, %s\n\n%s", name, file, terms)
 		}
 	}
+
+	terms, err := os.ReadFile(filepath.Join(r.root, crawlerLicense))
+	if err != nil {
+		return nil, err
+	}
+	text = fmt.Appendf(text, "\n======== github.com/x-way/crawlerdetect\n\n%s", terms)
 
 	licenses := tree{"THIRD-PARTY-LICENSES": plain(text)}
 	return licenses, r.copyInto(licenses, map[string]string{"LICENSE": "LICENSE"})

@@ -22,6 +22,7 @@ func TestLicensesIncludeThoseOfCopiedCode(t *testing.T) {
 		`pebble/v2@\S+, internal/cache/LICENSE`: 1,
 		`client_golang@\S+, \S+/gddo/LICENSE`:   1, // above its packages
 		`md5-simd@\S+, LICENSE.Golang`:          1,
+		`crawlerdetect`:                         1, // only its lists
 		`compress@\S+, s2/cmd/\S+`:              0, // not in the program
 	} {
 		found := regexp.MustCompile(`(?m)^======== \S+/`+heading+`$`).FindAll(text, -1)

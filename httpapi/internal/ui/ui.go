@@ -3,11 +3,13 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"io/fs"
 	"net/http"
 	"path"
+	"sync"
 
 	"github.com/labstack/echo/v4"
 
@@ -46,8 +48,8 @@ func NewAsset(data []byte, kind string) Asset {
 	return Asset{data, respond.ETag(data), kind}
 }
 
-// assets are the files by name; "" is the page itself.
-var assets = func() map[string]Asset {
+// allAssets returns the files by name. It reads them at its first call, which most commands never make.
+var allAssets = sync.OnceValue(func() map[string]Asset {
 	assets := map[string]Asset{}
 	entries, err := fs.ReadDir(files, "static")
 	for _, entry := range entries {
@@ -61,20 +63,17 @@ var assets = func() map[string]Asset {
 	if err != nil {
 		panic(err) // impossible: the files are embedded
 	}
-
-	assets[""], docsAsset = assets["index.html"], assets["docs.html"]
-	delete(assets, "index.html") // each page has only one URL
-	delete(assets, "docs.html")
 	return assets
-}()
+})
 
-// docsAsset is the page at /docs.
-var docsAsset Asset
+// The pages at /ui/ and /docs.
+const mainPage, docsPage = "index.html", "docs.html"
 
 // File is GET /ui/ and the files below it.
 func File(_ context.Context, c echo.Context) error {
-	asset, ok := assets[request.PathParam(c, "file")]
-	if !ok {
+	name := request.PathParam(c, "file")
+	asset, ok := allAssets()[cmp.Or(name, mainPage)]
+	if !ok || name == mainPage || name == docsPage { // each page has only one URL
 		return request.NotFound(c)
 	}
 	return asset.Respond(c)
@@ -82,7 +81,7 @@ func File(_ context.Context, c echo.Context) error {
 
 // Favicon is GET /favicon.ico, which browsers request for pages without an icon.
 func Favicon(_ context.Context, c echo.Context) error {
-	return assets["icon.svg"].Respond(c)
+	return allAssets()["icon.svg"].Respond(c)
 }
 
 // Respond sends the asset, or 304 if the client has it.
@@ -104,5 +103,5 @@ func Moved(_ context.Context, c echo.Context) error {
 
 // Docs is GET /docs, a page that shows the OpenAPI document.
 func Docs(_ context.Context, c echo.Context) error {
-	return docsAsset.Respond(c)
+	return allAssets()[docsPage].Respond(c)
 }

@@ -11,7 +11,7 @@ import (
 
 // The page must not contain what its policy forbids, or refer to missing files.
 func TestFilesOfThePage(t *testing.T) {
-	html := string(assets[""].data) + string(docsAsset.data)
+	html := string(allAssets()[mainPage].data) + string(allAssets()[docsPage].data)
 	for _, refused := range []string{"<style", " style=", " onclick=", "javascript:", `src="http`, `href="http`, `="//`} {
 		if strings.Contains(html, refused) {
 			t.Errorf("the page has %q", refused)
@@ -36,7 +36,7 @@ func TestFilesOfThePage(t *testing.T) {
 		}
 		for _, found := range refers.FindAllStringSubmatch(string(text), -1) {
 			used[found[1]] = true
-			if assets[found[1]].contentType == "" {
+			if allAssets()[found[1]].contentType == "" {
 				t.Errorf("%s refers to %s, which is not served or has no content type", file, found[1])
 			}
 		}
@@ -60,7 +60,7 @@ func TestDocsHasTheMenuOfTheWebPage(t *testing.T) {
 		}
 		return names
 	}
-	if got, want := sections(docsAsset), sections(assets[""]); len(want) == 0 || !slices.Equal(got, want) {
+	if got, want := sections(allAssets()[docsPage]), sections(allAssets()[mainPage]); len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("the menu of /docs has %v, want %v", got, want)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // Member is a member of the cluster, and its answer to a request for its status.
@@ -105,7 +105,7 @@ func CheckRelease(status *clusterpb.StatusResponse) error {
 	return nil
 }
 
-var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+var nodeIDPattern = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 // CheckAddr returns an error unless addr is HOST:PORT.
 func CheckAddr(addr string) error {
@@ -120,4 +120,4 @@ func CheckAddr(addr string) error {
 }
 
 // ValidID reports whether id is a valid node id.
-func ValidID(id string) bool { return nodeIDPattern.MatchString(id) }
+func ValidID(id string) bool { return nodeIDPattern().MatchString(id) }

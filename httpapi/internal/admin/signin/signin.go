@@ -18,7 +18,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -34,6 +33,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // Node is what this package needs of a *cluster.Node.
@@ -201,7 +201,7 @@ func (h *Handler) Finish(_ context.Context, c echo.Context) error {
 	}{made.Text, strictjson.FormatTime(made.Row.ExpiresAt)})
 }
 
-var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, 4.1
+var verifierForm = lazy.Regexp(`^[\w.~-]{43,128}$`) // RFC 7636, 4.1
 
 // decodeCode also logs the error that a provider has sent instead of a code, because only the
 // browser has seen it.
@@ -210,7 +210,7 @@ func (h *Handler) decodeCode(c echo.Context) (code, verifier string, err error) 
 	_, err = request.Decode(c, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier), strictjson.String("error", &reason))
 	switch {
 	case err != nil:
-	case (code == "") == (reason == "") || len(code) > maxCode || !verifierForm.MatchString(verifier):
+	case (code == "") == (reason == "") || len(code) > maxCode || !verifierForm().MatchString(verifier):
 		err = problem.Invalidf("want the code from the identity provider, and the verifier from POST /v1/sign-in")
 	case reason != "" && h.provider != nil:
 		reason = fmt.Sprintf("%.300q", reason)

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // Salt must differ between links.
@@ -27,14 +29,16 @@ const (
 // Other parameters are refused, because they would let the author of a link choose how much
 // work a visit causes.
 var (
-	argon2Hash = regexp.MustCompile(`^` + regexp.QuoteMeta(prefix) + `([A-Za-z0-9+/]{22})\$([A-Za-z0-9+/]{43})$`)
-	bcryptHash = regexp.MustCompile(`^\$2[aby]\$(0[4-9]|1[0-2])\$[A-Za-z0-9./]{53}$`)
+	argon2Hash = lazy.Regexp(`^` + regexp.QuoteMeta(prefix) + `([A-Za-z0-9+/]{22})\$([A-Za-z0-9+/]{43})$`)
+	bcryptHash = lazy.Regexp(`^\$2[aby]\$(0[4-9]|1[0-2])\$[A-Za-z0-9./]{53}$`)
 )
 
 var encoding = base64.RawStdEncoding
 
 // IsHash reports whether Matches supports a hash.
-func IsHash(hash string) bool { return argon2Hash.MatchString(hash) || bcryptHash.MatchString(hash) }
+func IsHash(hash string) bool {
+	return argon2Hash().MatchString(hash) || bcryptHash().MatchString(hash)
+}
 
 // Hash returns the hash of a password. It takes 19 MiB and some tens of milliseconds.
 func Hash(password string, salt Salt) string {
@@ -48,9 +52,9 @@ func derive(password string, salt []byte) []byte {
 
 // Matches reports whether hash is a hash of the password.
 func Matches(hash, password string) bool {
-	parts := argon2Hash.FindStringSubmatch(hash)
+	parts := argon2Hash().FindStringSubmatch(hash)
 	if parts == nil {
-		return bcryptHash.MatchString(hash) && bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil
+		return bcryptHash().MatchString(hash) && bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil
 	}
 	salt, _ := encoding.DecodeString(parts[1]) // the pattern allows only valid ones
 	want, _ := encoding.DecodeString(parts[2])

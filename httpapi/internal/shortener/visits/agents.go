@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/mileusna/useragent"
-	"github.com/x-way/crawlerdetect"
 	"golang.org/x/time/rate"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/device"
@@ -55,7 +54,7 @@ func (a *agents) of(header string, exact bool) agent {
 		return parseAgent(header, func(string) bool { return false })
 	}
 
-	found = parseAgent(header, crawlerdetect.IsCrawler)
+	found = parseAgent(header, isListedCrawler)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 

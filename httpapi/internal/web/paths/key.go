@@ -2,9 +2,10 @@ package paths
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // MaxKey is the maximum length of a key or an alias.
@@ -53,11 +54,11 @@ var reserved = func() map[string]bool {
 func IsReserved(word string) bool { return len(word) <= MaxKey && reserved[strings.ToLower(word)] }
 
 // siteFile matches further files that browsers and crawlers request from every host. They can be aliases.
-var siteFile = regexp.MustCompile(`(?i)^((apple-touch-icon|favicon|android-chrome|mstile)[\w-]*\.(png|ico|svg)|` +
+var siteFile = lazy.Regexp(`(?i)^((apple-touch-icon|favicon|android-chrome|mstile)[\w-]*\.(png|ico|svg)|` +
 	`browserconfig\.xml|sitemap[\w-]+\.xml|manifest\.json|\w+\.webmanifest|(app-ads|humans|llms|security)\.txt)$`)
 
 // IsSiteFile reports whether a request for a key is most likely not that of a visitor.
-func IsSiteFile(key string) bool { return strings.Contains(key, ".") && siteFile.MatchString(key) }
+func IsSiteFile(key string) bool { return strings.Contains(key, ".") && siteFile().MatchString(key) }
 
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }

@@ -4,17 +4,18 @@ import (
 	"encoding/json"
 	"math/big"
 	"reflect"
-	"regexp"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // shortNumber matches the numbers of JSON that are cheap to convert exactly.
-var shortNumber = regexp.MustCompile(`^-?(0|[1-9]\d{0,39})(\.\d{1,40})?([eE][+-]?\d{1,3})?$`)
+var shortNumber = lazy.Regexp(`^-?(0|[1-9]\d{0,39})(\.\d{1,40})?([eE][+-]?\d{1,3})?$`)
 
 // asInteger returns a whole number such as 10.0 or 1.0E7 in the only form that encoding/json reads
 // into an integer. Libraries that keep all numbers as floats write the other forms, and JSON Schema
 // counts them as integers. ok is false for any other value.
 func asInteger(raw json.RawMessage) (integer json.RawMessage, ok bool) {
-	if !shortNumber.Match(raw) {
+	if !shortNumber().Match(raw) {
 		return nil, false
 	}
 

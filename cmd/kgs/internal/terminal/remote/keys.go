@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // The arguments of a command with KEY in its usage can also be DOMAIN/KEY or short URLs.
@@ -32,10 +32,10 @@ func namesLinks(cmd *cobra.Command) bool { return cmd.Flags().Lookup("domain") !
 
 // isURL tells a short URL from a key, and from DOMAIN/KEY, which the node understands.
 func (s *Session) isURL(arg string) bool {
-	return hasSlash(arg) && !(namesLinks(s.Cmd) && domainAndKey.MatchString(arg))
+	return hasSlash(arg) && !(namesLinks(s.Cmd) && domainAndKey().MatchString(arg))
 }
 
-var domainAndKey = regexp.MustCompile(`^[\pL\pN][^/:]*/[\w.-]*[\w-]$`)
+var domainAndKey = lazy.Regexp(`^[\pL\pN][^/:]*/[\w.-]*[\w-]$`)
 
 // readers are the commands with keys that change nothing.
 var readers = []string{"get", "inspect", "show", "stats"}
