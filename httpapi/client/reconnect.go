@@ -8,8 +8,7 @@ import (
 
 // This file gets a client past a faulty node behind an address, where each new connection may lead
 // to another node: the address is a load balancer for TCP, or a name with several IP addresses.
-//
-// A load balancer, or a name with several IP addresses, may lead to a faulty node several times in a row.
+// Such an address may lead to the faulty node several times in a row.
 //
 //   - The first four attempts of a call have "Prefer: require-leader", so a node that is cut off refuses
 //     at once and closes the connection. Once the call has tried each address, its later attempts let the

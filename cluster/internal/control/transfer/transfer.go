@@ -4,9 +4,9 @@
 // then asks raft to transfer the leadership. If the transfer fails and the node still leads, it resumes its
 // work.
 //
-// A leader that cannot write that entry in time, for example because its disk is slow, resigns first, and
-// returns its keys through the new leader. This is not the normal order, because a node that shuts down may
-// have no successor, or no time to wait for one.
+// A sick leader, such as one whose disk is too slow to write that entry, resigns first, and returns its keys
+// through the new leader. This is not the normal order, because a node that shuts down may have no successor,
+// or no time to wait for one.
 package transfer
 
 import (
