@@ -73,6 +73,7 @@ type published struct {
 	clusterID      string
 	secret         []byte
 	earlierSecrets []*pb.EarlierSecret
+	lastUnsplit    uint64 // the id of a lease
 	version        uint32
 	urlsIndexed    bool // the index covers all links
 	retention      retention.Period
@@ -157,6 +158,7 @@ func (m *Machine) publish() {
 			clusterID:      state.ClusterId,
 			secret:         state.ReceiptSecret,
 			earlierSecrets: state.EarlierReceiptSecrets,
+			lastUnsplit:    state.LastUnsplitLease,
 			version:        cmdset.Of(state),
 			urlsIndexed:    urlindex.IsComplete(state),
 			retention:      retention.Of(state),

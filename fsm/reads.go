@@ -3,9 +3,11 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/urlindex"
@@ -24,6 +26,17 @@ func (m *Machine) ClusterID() string {
 // ReceiptSecret returns the secret that signs receipts.
 func (m *Machine) ReceiptSecret() []byte {
 	return m.published.Load().secret
+}
+
+// SignReceipt appends the signed receipt of owner to dst. A receipt with only leases from before command set 20
+// keeps its former signature, so that the retry of a request gets the same answer across an upgrade.
+func (m *Machine) SignReceipt(r Receipt, owner string, dst []byte) []byte {
+	state := m.published.Load()
+	isNew := func(g Grant) bool { return g.Lease > state.lastUnsplit }
+	if state.version >= cmdset.EarlierReceipts && slices.ContainsFunc(r.Grants, isNew) {
+		return r.SealSplit(owner, dst, state.secret)
+	}
+	return r.SealOwned(owner, dst, state.secret)
 }
 
 // Link returns a link, even if it has expired. It returns ErrLinkNotFound if there has never

@@ -41,6 +41,24 @@ func successorOf(t *testing.T, file []byte, name string) *jumpWorld {
 	return w
 }
 
+func TestARetryAcrossTheUpgradeGetsTheSameReceipt(t *testing.T) {
+	d := emptyDriver(t)
+	d.ok(cmd(onlyDigits("first")))
+	d.ok(raise(19))
+	d.ok(generate(digits, 100))
+	take := func() Receipt {
+		return check.Must(OpenReceipt(d.m.ReceiptSecret(), d.receiptOf(digits, d.ok(lease(digits, 10)))))
+	}
+
+	old := take()
+	before := d.m.SignReceipt(old, "ann", nil)
+	d.ok(raise(20))
+	check.DeepEqual(t, d.m.SignReceipt(old, "ann", nil), before)
+
+	later := take()
+	check.DeepEqual(t, d.m.SignReceipt(later, "ann", nil), later.SealSplit("ann", nil, d.m.ReceiptSecret()))
+}
+
 func TestP4_AReceiptOfALostClusterPermitsALinkButNoReturn(t *testing.T) {
 	lost := newDriver(t)
 	lost.ok(generate(digits, 100))

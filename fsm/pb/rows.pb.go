@@ -1961,6 +1961,8 @@ type ClusterState struct {
 	// The secrets from before the latest recoveries, and from backups of lost logs, oldest first. Their receipts
 	// permit links, but no returns. From command set 20 on.
 	EarlierReceiptSecrets []*EarlierSecret `protobuf:"bytes,23,rep,name=earlier_receipt_secrets,json=earlierReceiptSecrets,proto3" json:"earlier_receipt_secrets,omitempty"`
+	// The last lease from before command set 20. Its receipts keep their form, so that a retry gets the same answer.
+	LastUnsplitLease uint64 `protobuf:"varint,24,opt,name=last_unsplit_lease,json=lastUnsplitLease,proto3" json:"last_unsplit_lease,omitempty"`
 	// A disaster may have lost a whole key space, so new small ones start suspended. See ConfirmKeyspaces.
 	KeyspacesInDoubt bool `protobuf:"varint,157,opt,name=keyspaces_in_doubt,json=keyspacesInDoubt,proto3" json:"keyspaces_in_doubt,omitempty"`
 	unknownFields    protoimpl.UnknownFields
@@ -2149,6 +2151,13 @@ func (x *ClusterState) GetEarlierReceiptSecrets() []*EarlierSecret {
 		return x.EarlierReceiptSecrets
 	}
 	return nil
+}
+
+func (x *ClusterState) GetLastUnsplitLease() uint64 {
+	if x != nil {
+		return x.LastUnsplitLease
+	}
+	return 0
 }
 
 func (x *ClusterState) GetKeyspacesInDoubt() bool {
@@ -3165,7 +3174,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xd8\x06\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\x86\a\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -3195,7 +3204,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\fchange_index\x18\x15 \x01(\x04R\vchangeIndex\x12\x1f\n" +
 	"\vchange_term\x18\x16 \x01(\x04R\n" +
 	"changeTerm\x12Q\n" +
-	"\x17earlier_receipt_secrets\x18\x17 \x03(\v2\x19.kgs.fsm.v1.EarlierSecretR\x15earlierReceiptSecrets\x12-\n" +
+	"\x17earlier_receipt_secrets\x18\x17 \x03(\v2\x19.kgs.fsm.v1.EarlierSecretR\x15earlierReceiptSecrets\x12,\n" +
+	"\x12last_unsplit_lease\x18\x18 \x01(\x04R\x10lastUnsplitLease\x12-\n" +
 	"\x12keyspaces_in_doubt\x18\x9d\x01 \x01(\bR\x10keyspacesInDoubt\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +

@@ -344,6 +344,9 @@ func (m *Model) use(version uint32) {
 	if first := m.Space(""); version >= 20 && !m.since(2) && m.State.NextLease == 1 && first != nil {
 		first.Row.WritersNeedReceipt = true
 	}
+	if version >= 20 && !m.since(20) {
+		m.State.LastUnsplitLease = m.State.NextLease - 1
+	}
 
 	m.State.Version = max(m.State.Version, version)
 }

@@ -27,7 +27,7 @@ type acmeCluster struct {
 }
 
 func startWithACME(t *testing.T, ca *pebble.CA, nodes int, args ...string) acmeCluster {
-	args = append(ca.Args("s.example"), args...)
+	args = slices.Concat(ca.Args("s.example"), []string{"--auth", "off"}, args)
 	return acmeCluster{proc.Layout{Nodes: nodes, Args: args, ArgsOf: ca.NodeArgs}.Start(t), t, ca}
 }
 

@@ -30,13 +30,13 @@ async function links() {
     crawlable: true, findIfExists: true,
   });
   assert.deepEqual(made, {
-    shortCode: 'my-slug', shortUrl: `${urls[0]}/my-slug`, longUrl: 'https://example.org/a?b=1#c', dateCreated: made.dateCreated,
+    shortCode: 'my-slug', shortUrl: 'https://s.example/my-slug', longUrl: 'https://example.org/a?b=1#c', dateCreated: made.dateCreated,
     visitsSummary: { total: 0, nonBots: 0, bots: 0 }, tags: ['news', 'two-words'],
     meta: { validSince: '2019-12-31T22:00:00+00:00', validUntil: '2100-01-01T00:00:00+00:00', maxVisits: 2 },
     domain: null, title: 'A title', crawlable: true, forwardQuery: true, hasRedirectRules: false,
   });
   assert.ok(Math.abs(Date.now() - new Date(made.dateCreated)) < 60_000);
-  assert.deepEqual(await second.getShortUrl({ shortCode: 'my-slug' }), { ...made, shortUrl: `${urls[1]}/my-slug` });
+  assert.deepEqual(await second.getShortUrl({ shortCode: 'my-slug' }), made);
 
   const plain = { longUrl: 'https://example.org/found' };
   const { shortCode } = await first.createShortUrl({ ...plain, crawlable: false, shortCodeLength: 8 });
@@ -94,7 +94,7 @@ async function lists() {
   const stats = await second.tagsStats();
   assert.deepEqual(stats.data.map((t) => [t.tag, t.shortUrlsCount, t.visitsSummary.total]), [['even', 6, 0], ['list', 12, 0], ['odd', 6, 0], ['old', 1, 3]]);
   const { data: [domain], defaultRedirects } = await first.listDomains();
-  assert.deepEqual(domain, { domain: new URL(urls[0]).host, isDefault: true, redirects: defaultRedirects });
+  assert.deepEqual(domain, { domain: 's.example', isDefault: true, redirects: defaultRedirects });
   assert.deepEqual(await first.health(), { status: 'pass', version: '4.6.0' });
   assert.equal((await (await fetch(`${urls[0]}/rest/health`)).json()).status, 'pass');
 }

@@ -68,7 +68,7 @@ func install(t *testing.T) string {
 
 func TestSDK(t *testing.T) {
 	dir := install(t)
-	c := proc.Start(t, 3, "--auth", "on")
+	c := proc.Start(t, 3, "--auth", "on", "--base-url", "https://s.example")
 	c.AwaitToken()
 	writer, reader := token(t, c, "write"), token(t, c, "read")
 	leader := c.Leader()
