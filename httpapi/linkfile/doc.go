@@ -27,8 +27,8 @@
 // # Products and columns
 //
 //   - A file is from Shlink if it has Shlink's spelling (longUrl, original_url), or the five columns of
-//     Shlink's importer. It is from YOURLS if it has the columns keyword and url in lower case, or a column
-//     timestamp or ip.
+//     Shlink's importer. It is from YOURLS if it has the columns keyword and url, either in lower case or
+//     beside a column timestamp or ip. The list products has all such signs.
 //   - In the search for the column of targets, columns of short URLs, pictures and notes do not count. For
 //     JSON in a pipe, only the first 1,000 rows can show a column of short codes.
 //   - In a list of redirect rules with the columns source, target and code, source is the short code, and
