@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -58,17 +60,31 @@ func confirmationRows(t *display.Table, c confirmation) {
 
 // askIfComplete lists the key spaces, and returns an error unless the user says that none is missing.
 func askIfComplete(ctx context.Context, s *remote.Session, question *cli.Question) error {
-	spaces, err := s.AllKeyspaces(ctx)
+	shown, err := keyspaceNames(ctx, s)
 	if err != nil {
 		return err
 	}
 
-	var names []string
+	fmt.Fprintf(s.Stderr, "The cluster has %s.\n", display.Enumerate(shown))
+	err = question.Ask("Are these all key spaces that it ever had?", "nothing was confirmed; first create the missing key spaces again")
+	if err != nil {
+		return err
+	}
+
+	// The question may have waited for hours, and another disaster may have lost one of the key spaces.
+	current, err := keyspaceNames(ctx, s)
+	if err == nil && !slices.Equal(current, shown) {
+		return cli.Local(errors.New("nothing was confirmed, because the key spaces have changed meanwhile; run the command again"))
+	}
+	return err
+}
+
+func keyspaceNames(ctx context.Context, s *remote.Session) (names []string, err error) {
+	spaces, err := s.AllKeyspaces(ctx)
 	for _, k := range spaces {
 		names = append(names, k.Name)
 	}
-	fmt.Fprintf(s.Stderr, "The cluster has %s.\n", display.Enumerate(names))
-	return question.Ask("Are these all key spaces that it ever had?", "nothing was confirmed; first create the missing key spaces again")
+	return names, err
 }
 
 // suspendedText says how the suspension of a key space ends.
