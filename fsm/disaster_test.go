@@ -271,3 +271,66 @@ func TestP1_AKeyInUseThatCanBeReturnedIsExcluded(t *testing.T) {
 	w.resume(digits, w.issueSome(digits, 5)...)
 	check.Equal(t, w.count(store.ExcludedKeys), 5)
 }
+
+// recoverWithAllCommitted recovers a survivor that knows all its entries to be committed. It returns the entry.
+func (d *driver) recoverWithAllCommitted() *pb.Entry {
+	entry := &pb.Entry{Version: Version, Time: d.now, Node: d.node, Commands: []*pb.Command{recovery()}}
+	entry.CheckIndex, entry.CheckChain = d.m.Position()
+
+	d.index++
+	check.Must(d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, entry)}))
+	return entry
+}
+
+// eachDisaster runs a test with each kind of disaster that a cluster with state of its own can have.
+func eachDisaster(t *testing.T, test func(t *testing.T, strike func(*jumpWorld))) {
+	t.Run("recovery", func(t *testing.T) {
+		test(t, func(w *jumpWorld) {
+			entry := w.recoverWithAllCommitted()
+			w.model.Apply(w.index, w.term, entry)
+		})
+	})
+	t.Run("restore", func(t *testing.T) {
+		test(t, func(w *jumpWorld) { w.restoreWith(w.backup(), Floors{Auto: true}) })
+	})
+}
+
+// The caller may never have received the stored keys, and the lost writes may have issued them to another.
+func TestP1_ARetryGetsNoKeysFromBeforeASuspension(t *testing.T) {
+	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
+		w := newClusterOfToday(t, "c")
+		take := func() *pb.Command { return idempotent(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true}), "job") }
+		w.both(generate(digits, 100))
+		stored := w.keysOf(digits, w.both(take()))
+
+		strike(w)
+		check.Equal(t, check.Must(w.m.Answered([]*pb.Command{take()}, w.now))[0], nil)
+		check.Equal(t, w.both(take()).Code, pb.Code_KEYSPACE_SUSPENDED)
+
+		// The refusal is not stored either.
+		w.resume(digits, stored...)
+		w.both(generate(digits, 100))
+		fresh := w.both(take())
+		check.Equal(t, fresh.Code, pb.Code_OK)
+		check.NotEqual(t, w.keysOf(digits, fresh)[0], stored[0])
+		check.Equal(t, w.both(take()).Replayed, true)
+	})
+}
+
+// The disks are rolled back to the same snapshot twice. Ann's key is not in use, so the second list lacks it.
+func TestP1_AReceiptReturnsNoKeysAfterAnotherRecoveryFromTheSameState(t *testing.T) {
+	takeAfterRecovery := func(delay int64) (*jumpWorld, keptTake) {
+		w := newClusterOfToday(t, "c")
+		w.now += delay
+		w.both(recovery())
+		w.resume(digits)
+		w.both(generate(digits, 100))
+		return w, w.takeOf(w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true})))
+	}
+	_, ann := takeAfterRecovery(0)
+	w, bob := takeAfterRecovery(minute)
+	check.DeepEqual(t, ann.keys, bob.keys)
+
+	check.Equal(t, w.both(returnKeys(ann.receipt, ann.keys...)).Code, pb.Code_INVALID_RECEIPT)
+	check.Equal(t, w.both(returnKeys(bob.receipt, bob.keys...)).Code, pb.Code_OK)
+}

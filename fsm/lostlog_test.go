@@ -383,20 +383,22 @@ func (d *driver) recoverAfter(committed, chain uint64) {
 // The survivor's log can end with an entry that was never committed. The lost nodes may have
 // issued its keys to somebody else, so who asked for them and asks again gets others.
 func TestRecoveryForgetsWhoTookKeys(t *testing.T) {
+	const large = "large" // a small key space replays no keys after a recovery
 	d := newDriver(t)
-	d.ok(generate(digits, 100))
+	d.ok(createKeyspace(&pb.Keyspace{Name: large, Alphabet: "0123456789", Length: 10, Standalone: true}))
+	d.ok(generate(large, 100))
 	take := func(key string) *pb.Result {
-		return d.ok(idempotent(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true}), key))
+		return d.ok(idempotent(cmd(&pb.Lease{Keyspace: large, Count: 1, Direct: true}), key))
 	}
-	early := d.keysOf(digits, take("early"))
+	early := d.keysOf(large, take("early"))
 	committed, chain := d.m.Position()
-	late := d.keysOf(digits, take("late"))
+	late := d.keysOf(large, take("late"))
 	d.recoverAfter(committed, chain)
-	d.ok(generate(digits, 100))
-	if again := take("early"); !again.Replayed || !slices.Equal(d.keysOf(digits, again), early) {
+	d.ok(generate(large, 100))
+	if again := take("early"); !again.Replayed || !slices.Equal(d.keysOf(large, again), early) {
 		t.Errorf("the answer of a committed entry is forgotten: %v", again)
 	}
-	noneAgain(t, late, d.keysOf(digits, take("late")))
+	noneAgain(t, late, d.keysOf(large, take("late")))
 	check.Equal(t, d.m.tx.State.IdempotencyRecords, uint64(d.count(store.Idempotency)))
 	check.Equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
 }

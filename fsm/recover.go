@@ -2,11 +2,10 @@ package fsm
 
 import (
 	"cmp"
-	"crypto/hmac"
-	"crypto/sha256"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/members"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -40,24 +39,22 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()
 	m.codes.SuspendAll()
-	m.replaceReceiptSecret()
+	m.replaceReceiptSecret(op.Disaster)
 	m.tx.Unpublished = true
 	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log
 	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op), Disaster: op.Disaster}}
 }
 
 // replaceReceiptSecret switches to a new secret, and keeps the old one for links under keys that were taken.
-func (m *Machine) replaceReceiptSecret() {
+func (m *Machine) replaceReceiptSecret(isDisaster bool) {
 	state := m.tx.State
 	if m.tx.Uses(cmdset.EarlierReceipts) {
 		state.EarlierReceiptSecrets = receipts.Keep(state.EarlierReceiptSecrets, receipts.Current(state))
 	}
-	state.ReceiptSecret = nextSecret(state.ReceiptSecret)
-}
 
-// nextSecret returns a secret that cannot be derived from receipts.
-func nextSecret(secret []byte) []byte {
-	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte("after a recovery"))
-	return mac.Sum(nil)
+	var id uint64
+	if isDisaster {
+		id = disaster.ID(&m.tx)
+	}
+	state.ReceiptSecret = receipts.NextSecret(state.ReceiptSecret, id)
 }

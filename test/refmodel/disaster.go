@@ -94,3 +94,16 @@ func (m *Model) isUsedForGood(s *Space, key string) bool {
 	isFinal := s.Row.Redeemable || len(recoveries) > 0 && used.Index < recoveries[len(recoveries)-1].Index
 	return used.Purpose == pb.Purpose_BLOCKED || used.Purpose == pb.Purpose_LEASE && isFinal
 }
+
+// isInDoubt reports whether c asks for keys of a key space that began small, and a stored result has keys from
+// before the last disaster.
+func (m *Model) isInDoubt(stored *pb.Result, c *pb.Command) bool {
+	recoveries := m.State.Recoveries
+	if !m.since(20) || len(recoveries) == 0 || c.GetLease() == nil && c.GetTakeCodes() == nil {
+		return false
+	}
+
+	tiers := m.Lengths(c.GetLease().GetKeyspace() + c.GetTakeCodes().GetKeyspace())
+	isSmall := len(tiers) > 0 && tiers[0].Perm.Size() < largeKeyspace
+	return isSmall && len(stored.Grants) > 0 && stored.Index < recoveries[len(recoveries)-1].Index
+}

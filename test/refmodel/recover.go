@@ -3,6 +3,7 @@ package refmodel
 import (
 	"crypto/hmac"
 	"crypto/sha256"
+	"encoding/binary"
 	"math"
 	"slices"
 
@@ -24,16 +25,9 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 
 	m.Nodes[op.Node.Id] = op.Node
 	if m.since(20) || op.Version >= 20 {
-		m.keepSecret(&pb.EarlierSecret{
-			Secret:       m.State.ReceiptSecret,
-			LinkSecret:   linkSecret(m.State.ReceiptSecret),
-			NextLease:    m.State.NextLease,
-			NextKeyspace: m.State.NextKeyspace,
-		})
+		m.keepOwnSecret()
 	}
-	mac := hmac.New(sha256.New, m.State.ReceiptSecret)
-	mac.Write([]byte("after a recovery"))
-	m.State.ReceiptSecret = mac.Sum(nil)
+	m.replaceSecret(op.Disaster)
 	if op.Grow {
 		m.use(2)
 	}
@@ -160,6 +154,26 @@ func lengthTold(s *Space, grow bool) uint32 {
 		return s.Row.Length
 	}
 	return 0
+}
+
+func (m *Model) replaceSecret(isDisaster bool) {
+	text := []byte("after a recovery")
+	if isDisaster {
+		text = binary.BigEndian.AppendUint64(text, m.suspensionID())
+	}
+
+	mac := hmac.New(sha256.New, m.State.ReceiptSecret)
+	mac.Write(text)
+	m.State.ReceiptSecret = mac.Sum(nil)
+}
+
+func (m *Model) keepOwnSecret() {
+	m.keepSecret(&pb.EarlierSecret{
+		Secret:       m.State.ReceiptSecret,
+		LinkSecret:   linkSecret(m.State.ReceiptSecret),
+		NextLease:    m.State.NextLease,
+		NextKeyspace: m.State.NextKeyspace,
+	})
 }
 
 // keepSecret remembers the secret of a lost log as the newest one.

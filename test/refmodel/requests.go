@@ -126,6 +126,7 @@ func again(r *pb.Result) bool {
 	return r.Code == pb.Code_NOT_ENOUGH_UNUSED ||
 		r.Code == pb.Code_GENERATED_KEY_BOUND ||
 		r.Code == pb.Code_REDEMPTION_UNCONFIRMED ||
+		r.Code == pb.Code_KEYSPACE_SUSPENDED ||
 		r.Code == pb.Code_NOT_STAGED ||
 		r.Code == pb.Code_NOT_STOPPED ||
 		r.Code == pb.Code_URLS_NOT_INDEXED ||
@@ -143,7 +144,7 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 	}
 
 	key := m.recordKey(c)
-	m.dropStaleRecord(key)
+	m.dropStaleRecord(key, c)
 	if old := m.Records[key]; old != nil {
 		return m.replay(c, old)
 	}
@@ -176,7 +177,7 @@ func (m *Model) recordKey(c *pb.Command) string {
 }
 
 // dropStaleRecord deletes a record that has expired, or whose keys may have been issued again.
-func (m *Model) dropStaleRecord(key string) {
+func (m *Model) dropStaleRecord(key string, c *pb.Command) {
 	old := m.Records[key]
 	if old == nil || !m.since(3) {
 		return
@@ -184,7 +185,7 @@ func (m *Model) dropStaleRecord(key string) {
 
 	isExpired := old.Expires <= max(m.now(), m.sweepBy())
 	isReissued := len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo
-	if isExpired || isReissued {
+	if isExpired || isReissued || m.isInDoubt(old.Result, c) {
 		delete(m.Records, key)
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool { return e.key == key })
 	}

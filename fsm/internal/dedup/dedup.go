@@ -22,7 +22,8 @@ import (
 
 // Filter stands between the log and the commands' effects. It belongs to the applying goroutine.
 type Filter struct {
-	tx *txn.Txn
+	tx      *txn.Txn
+	isSmall IsSmall
 
 	sessions      map[uint64]*session
 	dirtySessions []*session
@@ -33,8 +34,11 @@ type Filter struct {
 	created []byte
 }
 
+// IsSmall reports whether a key space began so small that a disaster suspends it (package disaster).
+type IsSmall func(keyspace string) bool
+
 // New returns a Filter. Call Load before using it.
-func New(tx *txn.Txn) *Filter { return &Filter{tx: tx} }
+func New(tx *txn.Txn, isSmall IsSmall) *Filter { return &Filter{tx: tx, isSmall: isSmall} }
 
 // Apply returns execute(cmd). If cmd is a retry, it returns the original answer instead, and
 // does not call execute.
@@ -98,7 +102,7 @@ func (f *Filter) Sweep(limit int) {
 func isTransient(r *pb.Result) bool {
 	switch r.Code {
 	case pb.Code_NOT_ENOUGH_UNUSED, pb.Code_GENERATED_KEY_BOUND, pb.Code_NOT_STAGED, pb.Code_NOT_STOPPED, pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED,
-		pb.Code_REDEMPTION_UNCONFIRMED:
+		pb.Code_REDEMPTION_UNCONFIRMED, pb.Code_KEYSPACE_SUSPENDED:
 		return true
 	}
 	return false

@@ -31,7 +31,7 @@ func (d *driver) execute(*pb.Command) *pb.Result {
 }
 
 func (d *driver) reopen() {
-	d.f = New(&d.Tx)
+	d.f = New(&d.Tx, nil)
 	d.Check(d.f.Load(d.DB))
 }
 

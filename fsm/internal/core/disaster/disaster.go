@@ -25,6 +25,9 @@
 //     includes longer keys, because the lost writes may have grown the key space.
 //  6. The margin of a suspended key space is only a cushion for keys that the list misses. So it burns at most
 //     half of the keys that are left ([Cap]). Only an admin's floor burns more.
+//  7. The list does not say who holds a key, so after a disaster, a retry gets no stored keys of a
+//     small key space (package dedup). And no receipt returns keys after a recovery, which replaces the secret
+//     with one of its own, even if another recovery began with the same state (package receipts).
 //
 // Nothing here depends on a clock being right. The commands say whether they are disasters, so a recovery or a
 // restore of an older release suspends nothing when its log is replayed.

@@ -1,8 +1,11 @@
 package keytable
 
 import (
+	"cmp"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -46,6 +49,18 @@ func (t *Tables) Confirm() *pb.Result {
 
 	t.tx.State.KeyspacesInDoubt = false
 	return &pb.Result{Count: 1}
+}
+
+// BeganSmall reports whether a key space exists, and its first tier is small.
+func (t *Tables) BeganSmall(name string) bool {
+	tiers := t.byName[cmp.Or(name, spacerow.Default)]
+	return tiers != nil && disaster.IsSmall(tiers[0].row)
+}
+
+// BeganSmall is [Tables.BeganSmall] for other goroutines.
+func (s *Spaces) BeganSmall(name string) bool {
+	tiers := s.Tiers[cmp.Or(name, spacerow.Default)]
+	return tiers != nil && tiers[0].Perm.Size() < disaster.LargeKeyspace
 }
 
 // staysUsed reports whether a position is used, and can never become unused again.

@@ -3,6 +3,8 @@ package receipts
 import (
 	"bytes"
 	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -15,6 +17,20 @@ import (
 
 // maxEarlier is the number of disasters for which a receipt still permits links.
 const maxEarlier = 32
+
+// NextSecret returns the secret that replaces another. It cannot be derived from receipts. disaster is the id of
+// the disaster, or 0 for a copy or a recovery of an older release.
+//
+// Two recoveries can begin with the same state, for example from one disk snapshot. Both then give the same ids
+// to their leases. If they had the same secret too, a receipt of one would return keys that the other has issued.
+func NextSecret(secret []byte, disaster uint64) []byte {
+	mac := hmac.New(sha256.New, secret)
+	mac.Write([]byte("after a recovery"))
+	if disaster != 0 {
+		mac.Write(binary.BigEndian.AppendUint64(nil, disaster))
+	}
+	return mac.Sum(nil)
+}
 
 // Current returns the secret of a state, in the form in which a recovery would keep it now.
 func Current(state *pb.ClusterState) *pb.EarlierSecret {
