@@ -318,19 +318,22 @@ func TestP1_ARetryGetsNoKeysFromBeforeASuspension(t *testing.T) {
 }
 
 // The disks are rolled back to the same snapshot twice. Ann's key is not in use, so the second list lacks it.
-func TestP1_AReceiptReturnsNoKeysAfterAnotherRecoveryFromTheSameState(t *testing.T) {
-	takeAfterRecovery := func(delay int64) (*jumpWorld, keptTake) {
-		w := newClusterOfToday(t, "c")
-		w.now += delay
-		w.both(recovery())
-		w.resume(digits)
-		w.both(generate(digits, 100))
-		return w, w.takeOf(w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true})))
-	}
-	_, ann := takeAfterRecovery(0)
-	w, bob := takeAfterRecovery(minute)
-	check.DeepEqual(t, ann.keys, bob.keys)
+func TestP1_AReceiptReturnsNoKeysAfterAnotherDisasterFromTheSameState(t *testing.T) {
+	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
+		takeAfterDisaster := func(delay int64) (*jumpWorld, keptTake) {
+			w := newClusterOfToday(t, "c")
+			w.now += delay
+			strike(w)
+			w.resume(digits)
+			w.both(generate(digits, 100))
+			return w, w.takeOf(w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true})))
+		}
+		_, ann := takeAfterDisaster(0)
+		w, bob := takeAfterDisaster(minute)
+		check.DeepEqual(t, ann.keys, bob.keys)
 
-	check.Equal(t, w.both(returnKeys(ann.receipt, ann.keys...)).Code, pb.Code_INVALID_RECEIPT)
-	check.Equal(t, w.both(returnKeys(bob.receipt, bob.keys...)).Code, pb.Code_OK)
+		result := w.both(returnKeys(ann.receipt, ann.keys...))
+		check.True(t, result.Code != pb.Code_OK || result.Count == 0, "Ann has not returned Bob's key")
+		check.Equal(t, w.both(returnKeys(bob.receipt, bob.keys...)).Count, 1)
+	})
 }

@@ -72,7 +72,7 @@ func TestTheFirstValidRowGetsARepeatedAlias(t *testing.T) {
 	links(expired, "restore - --all --overwrite", cli.ExitServer, "line 2 has another link")
 }
 
-// Only the cluster knows that it refuses these rows.
+// Only the cluster knows that it refuses the row with a loop.
 func TestARefusedRowLeavesItsAlias(t *testing.T) {
 	addr := oneNode(t)
 	kgs.Run(t, "", "cluster", "retention", "--set", "30d", "--addr", addr).Want(t, cli.ExitOK)
@@ -98,7 +98,7 @@ func TestARefusedRowLeavesItsAlias(t *testing.T) {
 	}
 
 	check.Equal(t, kgs.Run(t, "", "cluster", "retention", "--set", "forever", "--addr", addr).Code, cli.ExitOK)
-	links(header+expired+valid, "import - --dry-run", cli.ExitServer, "line 2 has another link")
+	links(header+expired+valid, "import - --dry-run", cli.ExitServer, "line 2: the link has expired, and line 4 has")
 }
 
 func TestALostResponseIsNoEarlierImport(t *testing.T) {

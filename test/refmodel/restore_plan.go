@@ -340,6 +340,9 @@ func (p *restorePlan) applyHeader() {
 	m.State.DomainLinks = header.DomainLinks
 	m.State.ExpiredKept = max(m.State.ExpiredKept, header.ExpiredKept)
 	m.State.NextLease = max(m.State.NextLease, header.NextLease)
+	if p.disaster {
+		m.State.NextLease += m.suspensionID() % (1<<31 - 1)
+	}
 	m.State.NextKeyspace = p.nextID
 	m.State.Uninitialized = false
 	if !m.since(3) {

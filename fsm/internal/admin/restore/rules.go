@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -111,6 +112,9 @@ func (e *edit) finishMeta(t store.Table) {
 	}
 
 	state.NextLease = max(state.NextLease, h.NextLease)
+	if e.result.Disaster {
+		state.NextLease += disaster.SkippedLeases(e.now.tx)
+	}
 	state.NextKeyspace = e.nextKeyspace
 	state.Uninitialized = false
 	state.Links, state.DomainLinks = h.Links, h.DomainLinks

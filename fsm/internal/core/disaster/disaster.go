@@ -27,7 +27,8 @@
 //     half of the keys that are left ([Cap]). Only an admin's floor burns more.
 //  7. The list does not say who holds a key, so after a disaster, a retry gets no stored keys of a
 //     small key space (package dedup). And no receipt returns keys after a recovery, which replaces the secret
-//     with one of its own, even if another recovery began with the same state (package receipts).
+//     with one of its own, even if another recovery began with the same state (package receipts). After a restore,
+//     no lost receipt names a new lease ([SkippedLeases]).
 //
 // Nothing here depends on a clock being right. The commands say whether they are disasters, so a recovery or a
 // restore of an older release suspends nothing when its log is replayed.
@@ -66,6 +67,16 @@ func Suspends(rows []*pb.Keyspace) map[string]bool {
 // ID returns the id of a suspension that begins in the current entry. It is never 0. The index alone would
 // not do, because two clusters that restore the same backup can do so at the same index.
 func ID(tx *txn.Txn) uint64 { return max(uint64(tx.Time)<<20^tx.Index, 1) }
+
+// SkippedLeases returns how many lease ids the restore in the current entry skips, if that restore is a disaster.
+//
+// A restore keeps the secret for receipts. After a rollback of all disks, the lost writes have signed receipts with
+// that secret, and with the lease ids that come next. Such a receipt would return keys that a new caller holds.
+// The number depends on the entry's time, because the lost writes may have begun with a restore too.
+func SkippedLeases(tx *txn.Txn) uint64 {
+	const prime = 1<<31 - 1
+	return ID(tx) % prime
+}
 
 // KeysToKeep returns how many free positions of its last tier a suspended key space keeps. The keys in the
 // leader's buffer count as left before the disaster, and are lost in it.
