@@ -12,7 +12,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
-	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -142,12 +141,12 @@ func asksForSmall(cmd *pb.Command, isSmall IsSmall) bool {
 // the same keys to Bob. Then n3 is lost, and n1 is recovered. The admin's list has these keys, but does not say
 // that they are Bob's. So Ann's retry must get others.
 func hasKeysFromBeforeDisaster(record *pb.IdempotencyRecord, state *pb.ClusterState) bool {
-	if cmdset.Of(state) < cmdset.Disasters {
+	if cmdset.Of(state) < cmdset.Disasters || len(state.Recoveries) == 0 {
 		return false
 	}
 
-	result := &pb.Result{}
-	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index < lostlog.LastRecovery(state)
+	result, last := &pb.Result{}, state.Recoveries[len(state.Recoveries)-1]
+	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index < last.Index
 }
 
 // isExpired reports whether a record no longer answers a request that the leader has received
