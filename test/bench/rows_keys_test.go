@@ -100,6 +100,10 @@ var keyRows = []row{
 		unit:   "keys/s",
 		target: 0.9,
 	},
+	againstReplicas("keys-replicas", "one key per request, at the leader", "kgs/keys/64", "redis-3/keys/64"),
+	againstReplicas("keys-replicas-follower", "one key per request, through a follower", "kgs/keys/follower/64", "redis-3/keys/64"),
+	againstReplicas("keys-replicas-1000", "keys in batches of 1,000, at the leader", "kgs/keys/1000", "redis-3/keys/1000"),
+	againstReplicas("keys-replicas-1000-follower", "the same through a follower", "kgs/keys/follower/1000", "redis-3/keys/1000"),
 	{
 		id:     "buffer",
 		what:   "a key from the buffer, in the process",
@@ -108,4 +112,18 @@ var keyRows = []row{
 		unit:   "million/s",
 		target: 10,
 	},
+}
+
+// againstReplicas returns a row whose rival is the Redis with replicas. Its target is a goal, so a miss need
+// not be a regression.
+func againstReplicas(id, what, kgs, rival string) row {
+	return row{
+		id:     id,
+		what:   what,
+		kgs:    kgs,
+		rival:  rival,
+		by:     items,
+		unit:   "keys/s",
+		target: 2,
+	}
 }

@@ -17,8 +17,12 @@ import (
 // summaryRows are for people who choose a product, so they have no targets. ONLY=summary selects them.
 var summaryRows = []struct{ id, what, rival string }{
 	{"keys-redis", "One key per request, at the leader", "Redis"},
+	{"keys-replicas", "One key per request, at the leader", "Redis with replicas"},
+	{"keys-replicas-follower", "One key per request, through a follower", "Redis with replicas"},
 	{"keys-nextval", "One key per request, at the leader", "Postgres sequence"},
 	{"keys-1000", "1,000 keys per request", "Redis"},
+	{"keys-replicas-1000", "1,000 keys per request", "Redis with replicas"},
+	{"keys-replicas-1000-follower", "1,000 keys per request, through a follower", "Redis with replicas"},
 	{"keys-long", "1,000 keys of 13 characters per request", "Redis"},
 	{"create-idempotent-nats", "New links, safe to retry", "NATS"},
 	{"create-idempotent-postgres", "New links, safe to retry", "Postgres"},
