@@ -35,7 +35,7 @@ endif
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-overload bench-address bench-check bench-against sim swarm callers soak chaos freeze shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
+.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients vulncheck race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-breadth bench-overload bench-address bench-check bench-against sim swarm callers soak chaos freeze shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -171,6 +171,10 @@ bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop o
 
 bench-records: ## memory with the idempotency records of LINKS (15000000) links, and writes while they expire, for up to SECONDS; ONLY=memory or expiry
 	export KGS_BENCH_RECORDS=1; $(BENCH) -run TestRecords
+
+bench-breadth: ## CPU time of each operation through each interface, at LINKS (10000) and a tenth; the same inputs: SEED=N; some rows: ONLY=REGEXP
+	-@$(MAKE) -s httpapi/typescript/node_modules
+	export KGS_BENCH_BREADTH=1 KGS_BENCH_SEED='$(SEED)'; $(BENCH) -run TestBreadth
 
 bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load, in ROUNDS (3), and faults while the clients' calls keep arriving; some rows: ONLY=REGEXP, such as storm
 	export KGS_BENCH_OVERLOAD=1 KGS_BENCH_ONLY='$(value ONLY)'; \

@@ -5,6 +5,7 @@
 //	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
 //	make bench-large    joins, a failover, a backup and its restore with 50 million links
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
+//	make bench-breadth  the CPU time of each operation that users call, through each interface, at two sizes
 //	make bench-overload one, three and ten times the capacity of each kind of request
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
@@ -36,6 +37,8 @@
 //     syncs before it answers. Neither rival is replicated. The long keys have a prefix, 10 characters of
 //     crockford32 and a check character. In the pool's row, each of 16 clients takes single keys from its own
 //     pool.
+//   - In the keys-replicas rows, Redis has two replicas, and waits for one of them after each pop (WAIT 1). That
+//     still promises less than kgs: a failover can promote the replica that lacks the pop, which then repeats the keys.
 //   - New links. All keep three copies, and sync before they answer: etcd 3.7, Postgres 15 with quorum
 //     commit, and the key-value store of NATS 2.15 with sync always, whose clients share one connection. kgs
 //     and Postgres maintain indexes for three orders; the others have none. Only kgs starts with LINKS
@@ -77,6 +80,23 @@
 //   - Visits of neighboring keys are stored together, except where many keys share a prefix.
 //   - Linux frees a killed process's memory before it closes its connections. So the more memory a leader
 //     uses, the later the others notice its death.
+//
+// # Breadth
+//
+// make bench-breadth measures CPU times, so it also works on a busy machine. It needs about three minutes of CPU time.
+// A use case is an operation that users call; breadth_*_test.go has them by subject. Operations that change the
+// members of a cluster or need a stopped node are left out, and so are the web UI and rare settings.
+//   - Each subject has two single nodes with tokens. The larger has 8,000 to 10,000 links, or keys, codes and settings in
+//     proportion, and the smaller a tenth. An operation on many items has as many in its call. An operation on one
+//     item is repeated beside them. SEED draws the sizes and the inputs; without it, each run prints a new one.
+//   - A row is a use case through one interface: bare HTTP from Go, the command, a client, or a bare request in Python
+//     or Node. It shows the CPU time per item of the node and of the caller, until the last answer. Bare requests
+//     also encode and parse JSON. A language that is not installed is skipped.
+//   - GROWS marks a row whose cost per item is twice as high at the larger size.
+//   - COSTLY marks a row that costs over five times its baseline at the larger size. For HTTP, Go and the command,
+//     the baseline is the cheapest of the three. For each run of the command, it also gets the cost of a minimal Go program
+//     that takes a key. For Python and TypeScript, it is the bare request, and only the caller's time counts.
+//   - A marked row is measured up to three times, and keeps its lowest costs. Marks do not fail the run.
 //
 // # The other rows
 //

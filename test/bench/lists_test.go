@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -11,7 +12,7 @@ import (
 // build may lack some of them.
 func (b *bench) openPage(c *proc.Cluster) {
 	config := client.Config{Addrs: c.URLs(), Token: c.Token}
-	if c.Token != "" {
+	if strings.HasPrefix(config.Addrs[0], "https:") {
 		config.TLS = c.Trust()
 	}
 	api, err := client.New(config)
