@@ -83,7 +83,7 @@
 //
 // # Breadth
 //
-// make bench-breadth measures CPU times, so it also works on a busy machine. It needs about three minutes of CPU time.
+// make bench-breadth measures CPU times, so it also works on a busy machine. It needs a few minutes of CPU time.
 // A use case is an operation that users call; breadth_*_test.go has them by subject. Operations that change the
 // members of a cluster or need a stopped node are left out, and so are the web UI and rare settings.
 //   - Each subject has two single nodes with tokens. The larger has 8,000 to 10,000 links, or keys, codes and settings in
