@@ -14,12 +14,12 @@ func ReplaysKeys(result *pb.Result) bool {
 }
 
 // CheckReplay returns the result that the caller of cmd may get. Normally that is the given result. But a
-// retry gets a stored result, whose keys may no longer belong to the caller: some were returned since, or
-// they are voucher codes that were all revoked. In these cases CheckReplay returns a refusal with the log
-// index of the result. Before the call, this node must have applied everything that was committed before the
-// retry arrived.
+// retry gets a stored result, whose keys may no longer belong to the caller: some were returned since, the
+// loser of a split brain has reported some, or they are voucher codes that were all revoked. In these cases
+// CheckReplay returns a refusal with the log index of the result. Before the call, this node must have applied
+// everything that was committed before the retry arrived.
 //
-// The refusal for returned keys reuses the error code NOT_RETURNABLE, which a lease never gets otherwise.
+// The refusal for returned or reported keys reuses the error code NOT_RETURNABLE, which a lease never gets otherwise.
 // Here it means [ErrKeysReturned]. With a new error code, a front end of an older release would report an
 // internal error, and its clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
@@ -30,6 +30,15 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 	tiers, err := m.publishedTiers(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace()))
 	if err != nil {
 		return nil, err
+	}
+
+	// The caller may never have received the first answer. Then only the other side has issued these keys so far.
+	isReported, err := keytable.WasReported(m.db, tiers, result.Grants)
+	if err != nil {
+		return nil, err
+	}
+	if isReported {
+		return refuseReplay(result, pb.Code_NOT_RETURNABLE, "the other side of a split brain has issued keys of the first answer"), nil
 	}
 
 	if cmd.GetTakeCodes() != nil {

@@ -31,3 +31,20 @@ func TestAReplayReadsTheRowOfItsGrantsOnce(t *testing.T) {
 	d.ok(returnKeys(d.receiptOf(digits, stored), d.keysOf(digits, stored)[count/2]))
 	check.Equal(t, replay(), pb.Code_NOT_RETURNABLE)
 }
+
+// The caller may never have received the stored keys, so a replay would give the loser's keys to a second caller.
+func TestP1_ARetryGetsNoKeysThatTheLoserHasReported(t *testing.T) {
+	w, _ := twoSides(t)
+	w.both(generate(digits, 100))
+	request := direct(digits, 10)
+	stored := w.both(request)
+	stored.Replayed = true
+
+	replay := func() pb.Code { return check.Must(w.m.CheckReplay(request, stored)).Code }
+	end := stored.Grants[0].From + 10
+	w.report(foreignKeys(w.lastLength(digits), end, end+5))
+	check.Equal(t, replay(), pb.Code_OK)
+
+	w.report(foreignKeys(w.lastLength(digits), end-1, end))
+	check.Equal(t, replay(), pb.Code_NOT_RETURNABLE)
+}

@@ -341,7 +341,7 @@ func (p *restorePlan) applyHeader() {
 	m.State.ExpiredKept = max(m.State.ExpiredKept, header.ExpiredKept)
 	m.State.NextLease = max(m.State.NextLease, header.NextLease)
 	if p.disaster {
-		m.State.NextLease += m.suspensionID() % (1<<31 - 1)
+		m.State.NextLease += m.suspensionID() * 0x9e3779b97f4a7c15 >> 33
 	}
 	m.State.NextKeyspace = p.nextID
 	m.State.Uninitialized = false

@@ -74,8 +74,7 @@ func ID(tx *txn.Txn) uint64 { return max(uint64(tx.Time)<<20^tx.Index, 1) }
 // that secret, and with the lease ids that come next. Such a receipt would return keys that a new caller holds.
 // The number depends on the entry's time, because the lost writes may have begun with a restore too.
 func SkippedLeases(tx *txn.Txn) uint64 {
-	const prime = 1<<31 - 1
-	return ID(tx) % prime
+	return ID(tx) * 0x9e3779b97f4a7c15 >> 33 // Fibonacci hashing to 31 bits
 }
 
 // KeysToKeep returns how many free positions of its last tier a suspended key space keeps. The keys in the

@@ -2,6 +2,7 @@ package keytable
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -53,6 +54,27 @@ func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 		}
 	}
 	return result
+}
+
+// WasReported reports whether the losing side of a split brain may have issued a key of the grants. tiers are
+// those of the grants' key space.
+func WasReported(db *store.DB, tiers []spacerow.Tier, grants []*pb.Grant) (bool, error) {
+	for _, tier := range tiers {
+		row := &pb.ForeignKeys{}
+		if err := schema.GetRow(db, store.ForeignKeys, tier.ReportedID, row); err != nil {
+			return false, err
+		}
+
+		runs := reported.Runs(row)
+		isReported := func(g *pb.Grant) bool {
+			inside, _ := reported.Split(keyspace.Run{From: g.From, To: g.From + g.Count}, runs)
+			return cmp.Or(g.Space, tiers[0].ID) == tier.ID && len(inside) > 0
+		}
+		if len(runs) > 0 && slices.ContainsFunc(grants, isReported) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // reportedAmong returns the parts of the runs that are in foreign_keys, in the same order.

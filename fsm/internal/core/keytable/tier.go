@@ -53,6 +53,7 @@ func (t *Tables) newTier(row *pb.Keyspace) (*tier, error) {
 func (tr *tier) describe() spacerow.Tier {
 	return spacerow.Tier{
 		ID:         tr.row.Id,
+		ReportedID: tr.reportedID,
 		Perm:       tr.perm,
 		Blocklist:  tr.blocklist,
 		Redeemable: tr.row.Redeemable,

@@ -187,6 +187,7 @@ func EndSeal(row *pb.Keyspace) {
 // Tier describes the keys of a key space that have the same length. It has no counters, and is immutable.
 type Tier struct {
 	ID         uint32
+	ReportedID []byte // the tier's key in foreign_keys
 	Perm       *keyspace.Permutation
 	Blocklist  *keyspace.Blocklist
 	Redeemable bool
