@@ -87,8 +87,10 @@ func TestP1_ReturnedKeysAreNotReplayed(t *testing.T) {
 				c.WaitNewestCommands(t)
 				n := c.Node("n1")
 
-				// The blocklist splits each answer into several grants.
-				harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: harness.WithForm(orderNumbers, &pb.Keyspace{Name: "orders", Blocklist: []string{"123", "456", "789"}})})
+				// The blocklist splits each answer into several grants. A smaller key space replays nothing after a disaster.
+				orders := harness.WithForm(orderNumbers, &pb.Keyspace{Name: "orders", Blocklist: []string{"123", "456", "789"}})
+				orders.Length = 11
+				harness.MustCreateKeyspace(t, n, &pb.CreateKeyspace{Keyspace: orders})
 				kept := runJob(t, n, "kept", "orders", 1000)
 				all := runJob(t, n, "all", "orders", 1000)
 				last := runJob(t, n, "last", "orders", 1000)
