@@ -127,7 +127,7 @@ func scrapeWhen(t *testing.T, c *proc.Cluster, condition func(samples) bool) (s 
 	t.Helper()
 	proc.Until(t, time.Minute, func() (bool, string) {
 		s = scrape(t, c.Nodes...)
-		return condition(s), fmt.Sprintf("%v nodes are ready, %v lead", s.sum("kgs_ready", ""), s.sum("kgs_leading", ""))
+		return condition(s), fmt.Sprintf("%v nodes are ready, %v lead, %v meet another side", s.sum("kgs_ready", ""), s.sum("kgs_leading", ""), s.sum("kgs_other_side", ""))
 	})
 	return s
 }
@@ -198,9 +198,10 @@ func TestUnsupportedFeaturesCauseNoAlert(t *testing.T) {
 func TestAlertsOfTwoSides(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, 2)
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
+
+	// After a crash so early, the state of n2 may be empty. Then n2 shows no metrics until it has a leader.
+	c.Nodes[1].Stop()
+	c.Nodes[0].Kill()
 	kgs(t, "cluster", "recover", "--data-dir", c.Nodes[0].Dir, "--yes")
 	for _, n := range c.Nodes {
 		n.Start()
