@@ -175,6 +175,10 @@ func (w *world) rules() oracle.Rules {
 		Quarantine: fsm.Quarantine - turned,
 		Kept:       fsm.IdempotencyKept - turned,
 		Buffer:     bufferMax,
+		IsSmall: func(name string) bool {
+			const large = 10_000_000_000
+			return name != tracking && (name != "" || w.plan.space.Size() < large)
+		},
 		IsKey: func(s string) bool {
 			s = s[strings.LastIndexByte(s, '-')+1:] // without a prefix
 			return len(s) >= w.plan.space.Length && strings.Trim(s, w.plan.space.Alphabet) == ""

@@ -143,7 +143,7 @@ func requests(ops []Op, r Rules) [][]*Op {
 			}
 			// Once a restore has undone the answer, another try is a new request.
 			best := bestOf(all[at])
-			undone := best.answered() && undoneBetween(restores, best, op)
+			undone := best.answered() && Rules{}.undoneBetween(restores, best, op)
 			if op.Replayed && !best.answered() { // an older try without an answer may have had the effect
 				for _, older := range known[:len(known)-1] {
 					if !bestOf(all[older]).answered() {

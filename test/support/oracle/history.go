@@ -58,6 +58,8 @@ type Rules struct {
 	// IsKey tells whether a string is a key of some key space, so that it may be
 	// used without any client having seen it. nil: six letters and digits.
 	IsKey func(string) bool
+	// IsSmall tells whether a recovery suspends a key space, so that a retry gets new keys. nil: never.
+	IsSmall func(keyspace string) bool
 	// Buffer is the most keys that a leader holds; 0: any number.
 	Buffer uint64
 	// Unanswered is how many keys nodes have requested from leaders without getting the answer.

@@ -44,7 +44,7 @@ func Idempotent(h *History, r Rules) []Violation {
 			for _, other := range answered {
 				if difference := differ(other, op); difference != "" &&
 					r.remembered(originOf(other, answered), op) &&
-					!undoneBetween(ops, other, op) {
+					!r.undoneBetween(ops, other, op) {
 					report("%s: %v, and %v", difference, other, op)
 				}
 			}
@@ -66,11 +66,13 @@ func originOf(op *Op, answered []*Op) *Op {
 }
 
 // undoneBetween: a restore may have undone the first, and its answer, before the second. Keys
-// that were taken stay so, but a recovery makes their receipts anew.
-func undoneBetween(ops []Op, a, b *Op) bool {
+// that were taken stay so, but a recovery makes their receipts anew. In a small key space, the
+// recovery also ends the answer.
+func (r Rules) undoneBetween(ops []Op, a, b *Op) bool {
 	by := Restore
 	if a.Kind == Take {
-		if by = Recover; !slices.Equal(a.GotKeys, b.GotKeys) {
+		isSmall := r.IsSmall != nil && r.IsSmall(a.Keyspace)
+		if by = Recover; !isSmall && !slices.Equal(a.GotKeys, b.GotKeys) {
 			return false
 		}
 	}

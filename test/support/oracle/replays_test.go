@@ -30,3 +30,19 @@ func TestReplaysOfKeys(t *testing.T) {
 		{"refused after a lost answer", "not all of its codes", []Op{unknown(job), refused("code_revoked", retry(8, 9))}},
 	})
 }
+
+func TestOnlyARecoveryGivesARetryNewKeysOfASmallKeySpace(t *testing.T) {
+	rules := Rules{IsSmall: func(keyspace string) bool { return keyspace == "pins" }}
+	between := func(keyspace string, event Kind) bool {
+		first := req(1, 2, Op{Kind: Take, Keyspace: keyspace, GotKeys: []string{"a"}})
+		retry := req(5, 6, Op{Kind: Take, Keyspace: keyspace, GotKeys: []string{"b"}})
+		return rules.undoneBetween([]Op{first, req(3, 4, Op{Kind: event}), retry}, &first, &retry)
+	}
+
+	if !between("pins", Recover) {
+		t.Error("new keys after a recovery count as a fault")
+	}
+	if between("large", Recover) || between("pins", Restore) || between("pins", Get) {
+		t.Error("new keys pass in a large key space, or without a recovery")
+	}
+}

@@ -67,6 +67,10 @@ func TestKeys(t *testing.T) {
 
 // One Return accepts all keys of one Take.
 func TestReturnOfMany(t *testing.T) {
+	if testing.Short() {
+		t.Skip("under the race detector, a return of 100,000 keys outlasts its timeout")
+	}
+
 	c, ctx := connect(t, startNode(t)), t.Context()
 	must(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "long", Alphabet: "0123456789", Length: 16}))(t)
 	keys := must(c.Take(ctx, "long", 100_000))(t)
