@@ -16,7 +16,7 @@ import (
 var (
 	ErrInvalidCommand      = newRefusal(pb.Code_INVALID, "malformed command")
 	ErrIdempotencyMismatch = newRefusal(pb.Code_IDEMPOTENCY_MISMATCH, "the Idempotency-Key was used with a different request")
-	ErrTooManyRecords      = newRefusal(pb.Code_TOO_MANY_RECORDS, "too many idempotency keys are stored")
+	ErrTooManyRecords      = newRefusal(pb.Code_TOO_MANY_RECORDS, "too many writes are pending")
 )
 
 // ErrAlreadyInitialized refuses a second Initialize, so that a script that contains one fails at its second run.

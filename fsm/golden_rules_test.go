@@ -20,6 +20,11 @@ import (
 // A ruleLog is a short frozen log for replay rules that the random logs miss. A replay rule is a branch that
 // keeps the effect that a command had in an older command set, or a step of Machine.upgradeTo. The log ends with
 // another hash chain if one of its rules is removed. The file has the format that golden describes.
+//
+// When you add a replay rule, force its condition to the new branch, and run
+// "go test ./fsm -run TestEntriesOf". If the tests pass, no log covers the rule yet, so add a short log to
+// ruleLogs. Record that log in a checkout of the last release, by running the same command with KGS_UPDATE=1.
+// Never record an existing file again.
 type ruleLog struct {
 	set   uint32 // the last command set with the old effect
 	name  string

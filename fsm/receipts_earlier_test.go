@@ -129,7 +129,7 @@ func TestP4_AReceiptPermitsNoLinkInATierFromAfterTheDisaster(t *testing.T) {
 	check.Equal(t, w.both(link).Code, pb.Code_KEY_NOT_TAKEN)
 }
 
-// Whoever has a backup can compute the keys that others took, and must not be able to have them issued again.
+// Anybody with a backup can compute the keys that others took, and must not be able to have them issued again.
 func TestP1_NoSecretInABackupSignsAReturn(t *testing.T) {
 	d := newDriver(t)
 	d.ok(recoverWith())

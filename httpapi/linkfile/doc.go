@@ -26,6 +26,26 @@
 //
 // # Products and columns
 //
+// The export of each product needs a column with the target, and has its short codes in these columns:
+//
+//	product     target                       short code
+//	kgs         url                          key, alias
+//	Bitly       Destination URL, Long URL    Link, and each Custom Link, which replaces a link on bit.ly
+//	Dub         Destination URL, url         Short link, key
+//	Kutt        target                       address
+//	Polr        long_url                     short_url
+//	Rebrandly   destination                  slashtag, shortUrl
+//	Shlink      longUrl, original_url        shortCode, shortUrl
+//	Short.io    Original URL                 Path, Short URL
+//	tiny.cc     Long Url                     Short Url
+//	TinyURL     Long URL, url                Alias
+//	YOURLS      url                          keyword, which is required too
+//
+// In a JSON object such as {"jobs": "https://…"}, the name of each member is a short code, and its value is a
+// URL or an object with the member url. In a plain list, a URL must begin with http:// or https://.
+//
+// These rules recognize products and columns:
+//
 //   - A file is from Shlink if it has Shlink's spelling (longUrl, original_url), or the five columns of
 //     Shlink's importer. It is from YOURLS if it has the columns keyword and url, either in lower case or
 //     beside a column timestamp or ip. The list products has all such signs.
@@ -49,6 +69,27 @@
 //
 // A link is created paused if its status is paused, disabled or inactive, or if it is in a JSON list such as
 // "disabled", or in a group with "active": false.
+//
+// # Other refused rows
+//
+//   - Rows without a URL, and rows of JSON or of a product's export that have two targets.
+//   - Links in a JSON list such as "deleted" or "archived", because their short codes may belong to other links
+//     by now.
+//   - If domains are kept: links whose domain is named only by the JSON object around them. The user must set
+//     --domain for these links.
+//   - Rows with the error of a formula, such as #N/A, in a cell that the link needs.
+//   - A row that repeats the alias of an imported row with other values. But an expired link leaves its alias
+//     to a current link among the next 10,000 rows.
+//
+// # Workbooks
+//
+//   - A cell that is merged across rows gives its value to each of these rows.
+//   - If a cell in the column of URLs has a hyperlink or a HYPERLINK formula, the target is the cell's text if
+//     that is a whole URL, and otherwise the hyperlink. The row is refused if the hyperlink may be cut off at
+//     255 characters, or if the formula is too complex.
+//   - A date is read as UTC, however it is shown. The row is refused if a short code has become a date or a
+//     rounded number.
+//   - A formula counts as its saved result. The row is refused if there is none.
 //
 // # Repairs
 //

@@ -16,7 +16,7 @@ import (
 // fields is a JSON object.
 type fields = map[string]any
 
-// request is a bare HTTP request. Whoever sends it encodes the body and parses the answer, as any program must.
+// request is a bare HTTP request. The sender encodes the body and parses the answer, as any program must.
 type request struct {
 	Method   string            `json:"method"`
 	Path     string            `json:"path"`

@@ -445,7 +445,8 @@ paths:
         `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an editor's or an admin's.
 
         The deletion is not atomic: if a link is edited during its step, kgs checks again whether it matches. After an error, retry the request. A retry
-        deletes the links that match then, so an `Idempotency-Key` is validated but not used. To spare new links, read `newest` from a dry
+        deletes the links that match then, so an `Idempotency-Key` is validated but not used, and the counts can be too low.
+        To spare new links, read `newest` from a dry
         run, and set `created_before` to one millisecond later.
       parameters: [Idempotency-Key]
       requestBody:
@@ -481,7 +482,17 @@ paths:
         Replaces `from` with `to` in the URLs of links and of their rules. It works in steps, like `POST /v1/links/bulk/delete`, but needs no filter.
         `from` matches only a whole host and whole path segments: `https://old.example` does not match `https://old.example.org`.
 
-        Each new URL is checked like the URL of a new link. Concurrent edits are kept, and a retry changes no link twice.
+        `from` matches only a whole host and whole path segments:
+
+        - `https://old.example` matches `https://OLD.example:443/a`, but not `https://old.example.org`, `https://old.example:8443` or `http://old.example`.
+        - `https://old.example/blog` matches `…/blog`, `…/blog/a` and `…/blog?p=1`, but not `…/blogger` or `…/Blog`.
+        - As an exception, a final `- _ . = &` matches anything after it, so `https://old.example/blog-` matches `…/blog-2026`.
+
+        The rest of each URL stays as it is, except that it keeps one `?`: a move from `/p?id=` to `/posts/` turns `/p?id=7&a=1` into `/posts/7?a=1`.
+
+        Each new URL is checked like the URL of a new link. Concurrent edits are kept, and a retry changes no link twice. kgs leaves out, and
+        reports, the links of other owners and the links whose new URL would be invalid. It also leaves out links that a second run would change
+        again. For example, it skips `/en/a` in a move from `/` to `/en`, and `/en/en/a` in a move from `/en` to `/`.
       parameters: [Idempotency-Key]
       x-codes: [invalid_url]
       requestBody:
@@ -2259,7 +2270,15 @@ components:
       required: [code]
       properties:
         keyspace: &codeSpace {type: string, description: 'Required, unless the token is limited to a key space.'}
-        code: &typedCode {type: string, description: 'The voucher code as the customer typed it. kgs accepts another spelling if that can mean only one code.'}
+        code: &typedCode
+          type: string
+          description: |
+            The voucher code as the customer typed it. kgs accepts another spelling if that can mean only one code:
+
+            - Spaces, invisible characters, dashes and other punctuation do not count. If the alphabet has `-` or `_`, the customer must type exactly those that the code has.
+            - Full-width characters and the digits of other scripts are read as ASCII.
+            - Case does not count, unless the alphabet has both cases. In the prefix it never counts, but the prefix must be there.
+            - `0` and `O` are the same if the alphabet has only one of them. So are `1`, `I` and `L`.
     UseCode:
       type: object
       additionalProperties: false
@@ -2509,7 +2528,20 @@ components:
       properties:
         url: *url
         device: {type: string, description: '`android`, `ios` or `mobile`; `windows`, `macos`, `linux`, `chromeos` or `desktop`.'}
-        languages: {type: array, items: {type: string, maxLength: 35}, description: 'The first choice in `Accept-Language` is one of these. `de` includes `de-AT`, and `zh-Hant` includes `zh-TW`.'}
+        languages:
+          type: array
+          items: {type: string, maxLength: 35}
+          description: |
+            The first choice in `Accept-Language` is one of these. Only the first 512 bytes of that header count. kgs refuses a tag that no browser
+            sends, such as `jp`, `en-USA`, `mul` or `de-x-shop`. A tag also matches its variants:
+
+            - `de` includes `de-AT`.
+            - `pt-BR` includes neither `pt` nor `pt-PT`.
+            - `zh-Hant` includes `zh-TW`, `zh-HK` and `zh-Hant-CN`, but neither `zh` nor `zh-CN`.
+            - `zh-TW` includes `zh-Hant-TW` and `zh-Hant`, but neither `zh-HK` nor `zh-Hans-TW`.
+            - `es-419` includes `es-MX` and `es-AR`, but neither `es` nor `es-ES`.
+            - `no` includes `nb-NO` and `nn`.
+            - `he` and `fil` include the former language codes `iw` and `tl`.
         countries: {type: array, items: {type: string, minLength: 2, maxLength: 2}, description: 'The visitor is in one of these, such as `DE`. Never true on nodes without `--geoip`.'}
         query: {type: array, items: {type: string}, description: 'The request has all these parameters: `name=value`, or `name` for any value. They are not escaped.'}
         from: {$ref: '#/components/schemas/Moment', description: The rule applies from this time on.}
@@ -2519,7 +2551,7 @@ components:
       description: Additional fields for a line of a batch.
       properties:
         idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII. Keys that start with `kgs-row:` are reserved for imports.'}
-        receipt_line: {type: integer, format: int64, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
+        receipt_line: {type: integer, format: int64, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1. Use it if the key space has blocked words, because a receipt for many keys can then have hundreds of kilobytes. The Go client does this for you, unless the links have their own `idempotency_key`.'}
     ChangeExtras:
       type: object
       description: The fields that name the link in a line of a batch of changes.

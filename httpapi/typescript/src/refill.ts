@@ -3,7 +3,7 @@ import { UnknownOutcomeError } from "./errors.js";
 const slack = 1000; // milliseconds beyond the client's timeout, so that a call that times out can report its own error
 const maxDelay = 2 ** 31 - 1; // setTimeout would fire at once after a longer one
 
-/** A pool's request for keys, which runs in the background. Whoever waits for it gives up at its deadline. */
+/** A pool's request for keys, which runs in the background. A caller that waits for it gives up at its deadline. */
 export class Refill {
   /** It has neither finished nor been forgotten. */
   running = true;

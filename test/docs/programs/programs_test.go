@@ -1,5 +1,9 @@
 // Package programs checks that the Go programs in the last release's manual still compile and work.
 //
+// At a release, copy the programs below from the released manual to testdata. Add the Go names that the manual
+// has gained to testdata/names, and empty upgradeSteps. Between releases the copies never change: if the
+// changelog asks users to edit their programs, add that edit to upgradeSteps.
+//
 // Each testdata/*/program.go is an exact copy from 0.13.0. The pages are in its folder docs:
 //
 //	first    http-api.md

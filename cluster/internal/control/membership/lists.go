@@ -17,7 +17,8 @@ import (
 
 // Up to release 0.11.0, a snapshot could take a node back to an outdated member list, which then entered the
 // node's own snapshots. Such a node looks healthy, but may take a minority for a majority. So the leader
-// compares the lists.
+// compares the lists, before its first membership change and then every five seconds. In addition, no node
+// installs a snapshot whose list is older than a list that it knows to be committed.
 //
 // A new entry with the same list cures any follower, because raft adopts every list that it stores. A
 // leader with a wrong list must not write that entry. It stops instead, and its successor cures it.

@@ -42,8 +42,8 @@ func Current(state *pb.ClusterState) *pb.EarlierSecret {
 	}
 }
 
-// ForBackup returns the earlier secrets of a state and its current one, with only their link secrets. Whoever
-// has a backup can compute every key, and with a whole secret could also return the keys of others. That goes
+// ForBackup returns the earlier secrets of a state and its current one, with only their link secrets. Anybody
+// with a backup can compute every key, and with a whole secret could also return the keys of others. That goes
 // for earlier secrets too, because a recovery derives the next secret from the last.
 func ForBackup(state *pb.ClusterState) []*pb.EarlierSecret {
 	all := Keep(state.EarlierReceiptSecrets, Current(state))

@@ -1,4 +1,5 @@
-// Looking up, redeeming and revoking one code.
+// Looking up, redeeming and revoking one code. The search covers every key space that the token may use, including
+// retired ones. If the code would fit more than five key spaces, the user must choose one first.
 import { call, detailed } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, fact, h, icon, render } from "./dom.js";

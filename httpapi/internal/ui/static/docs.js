@@ -1,4 +1,5 @@
-// The page at /docs: shows openapi.json, with a form to try each request.
+// The page at /docs: shows openapi.json, with a form to try each request. A token that the user types into the
+// page's field is only for these requests, and does not change who is signed in.
 import { base, copyable, exampleText, quote, tryIt } from "./docs-try.js";
 import { $, h } from "./dom.js";
 import { hideForbidden } from "./roles.js";

@@ -1,4 +1,5 @@
 // What the page says while too few voters answer to elect a leader. They may have one without the page's node.
+// A banner links to the missing nodes. A change fails after about a second, and its form keeps what the user typed.
 
 let missing = []; // see missingMajority
 let isSplit = false;

@@ -9,7 +9,7 @@ SLACK = 1.0  # seconds beyond the client's timeout, so that a call that times ou
 
 
 class Refill:
-    """A pool's request for keys, which runs in the background. Whoever waits for it gives up at its deadline.
+    """A pool's request for keys, which runs in the background. A waiting caller gives up at its deadline.
 
     It uses neither a Condition nor a Future. Those lock in Python code, so an exception from a signal handler can
     leave them locked for ever.
