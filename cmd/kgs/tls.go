@@ -46,7 +46,7 @@ func newTLSInit() *cobra.Command {
 		Long: `Create a CA in DIR (ca.crt, ca.key), and a certificate and a key for each node (n1.crt,
 n1.key). Nothing is overwritten. If DIR already contains a CA, it signs the certificates, so
 the same command creates certificates for new nodes later. It creates no second CA beside
-the certificates of nodes. Commands for the same DIR take turns, except on Windows.
+the certificates of nodes. Commands for the same DIR take turns, except on Windows and NFS.
 
 A certificate is valid for localhost and the given hosts, at which clients reach the node.
 Between nodes, only the node id in the certificate counts. To renew a certificate, move its

@@ -7,7 +7,12 @@
 //
 // If the node that accepted the backup stops while it writes the parts, the job fails after 10 s. The job
 // also fails if the leader or a majority cannot build the new state. If only a follower is down, has a full
-// disk, or is stuck for 10 s, the other nodes switch without it, and that follower catches up later.
+// disk, or is stuck for 10 s, the other nodes switch without it, and that follower catches up later. They wait
+// up to 10 minutes for a follower that is slow but makes progress.
+//
+// While a node builds the new state, it remembers each row that clients change. If they create about a million
+// links meanwhile, the node may have to start over. If it never gets ready, it builds the whole state when it
+// applies the switch, and writes stall for that long.
 package restore
 
 import (

@@ -19,6 +19,14 @@ import (
 // either: that needs its log and raft's main loop, which may be what hangs. So it stops its
 // heartbeats, and asks a voter to start an election. Like any deposed leader, it then returns
 // its keys through the new one.
+//
+// With the default timeouts, a fault of a running leader pauses writes for this long:
+//
+//   - Its disk is slow, and a majority has disks that are ten times as fast: 2.5 s, plus the election.
+//   - A write to its log hangs: 6 s, because the leader steps down after 5 s.
+//   - It stops applying log entries, or cannot replicate them to a majority: 6 to 10 s.
+//   - A majority of the voters cannot forward requests to it, over either new or existing connections: 5 to
+//     10 s, and only for writes that are sent to a follower.
 
 const (
 	// A leader may be stuck for the longer of these two, and slow for half as long.

@@ -15,6 +15,19 @@
 // If the state is damaged but the log still begins with the cluster's first entry, step 3 also replaces the
 // state with an empty one, and the node rebuilds it from the log. Otherwise a state with damaged rows cannot
 // be repaired. The node keeps it, so that an admin can export the intact rows.
+//
+// # What a repair costs
+//
+// The cost depends on what is damaged or missing:
+//
+//   - snapshots/, raft/vote.db, or a log entry that the state has already applied: nothing.
+//   - state/, if its rows are intact or the log begins at index 1: nothing.
+//   - node.json: nothing if the cluster never had other members, and otherwise a recovery.
+//   - A log entry that is not applied yet, or the end of the log: a recovery. The writes in the lost entries
+//     are gone. So are all later batches of voucher codes, and the links in any key space or domain that a lost
+//     entry had created.
+//   - All of raft/: a recovery. The writes since the state was last saved are gone. After a clean stop, there
+//     are no such writes.
 package repair
 
 import (

@@ -4,6 +4,9 @@
 //
 // It sends each request up to ten times, over about four seconds, if the service is busy or the connection
 // fails. Only an upload to Google is sent just once.
+//
+// At Amazon, requests go to BUCKET.s3.REGION.amazonaws.com, or to its dual-stack name if the endpoint is one,
+// but never to s3-accelerate.
 package bucket
 
 import (

@@ -22,7 +22,12 @@ type Plan struct {
 //
 // The caches get three quarters of what the rest of the node leaves. The last quarter is for
 // garbage. Redirects are fastest from the link cache, but storing their visits reads blocks, so
-// each cache gets half.
+// each cache gets half. For example, in MiB:
+//
+//	budget  block cache  link cache
+//	192     32           16
+//	768     240          240
+//	3,072   1,104        1,104
 func Divide(budget, blocks int) Plan {
 	caches := max((budget-MinBudget)*3/4, minCaches)
 	if blocks == 0 {
