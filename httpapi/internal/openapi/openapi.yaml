@@ -480,7 +480,6 @@ paths:
       summary: Replace the beginning of the target in many links
       description: |
         Replaces `from` with `to` in the URLs of links and of their rules. It works in steps, like `POST /v1/links/bulk/delete`, but needs no filter.
-        `from` matches only a whole host and whole path segments: `https://old.example` does not match `https://old.example.org`.
 
         `from` matches only a whole host and whole path segments:
 
