@@ -2,7 +2,10 @@
 
 import os
 import signal
+import socket
+import sys
 import threading
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest import mock
 
@@ -103,8 +106,55 @@ def the_exception_of_a_signal_handler_reaches_the_caller() -> None:
         kgs.take()
 
 
+def a_call_that_goes_on_in_a_child_leaves_no_connection_there() -> None:
+    """A green thread outlives a fork. So does this call, whose signal handler forks."""
+    node = start_node()
+    kgs = connected_to(node)
+    parent = os.getpid()
+    forked = threading.Event()
+    exit_codes = []
+
+    def fork(*_: object) -> None:
+        if child := os.fork():
+            forked.set()
+            exit_codes.append(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+            raise KeyboardInterrupt  # the child has read the response
+
+    def stall() -> None:
+        node.on_stall = lambda: None
+        signal.setitimer(signal.ITIMER_REAL, 0.1)
+        forked.wait()
+
+    signal.signal(signal.SIGALRM, fork)
+    node.on_stall = stall
+    with suppress(KeyboardInterrupt):
+        kgs.take()
+    if os.getpid() != parent:
+        os._exit(count_threads(kgs))
+    assert exit_codes == [1], exit_codes
+
+
+def a_socket_of_gevent_stays_in_its_thread() -> None:
+    gevent = mock.Mock()
+    gevent.get_hub.return_value = "first"
+
+    class GreenSocket(socket.socket):
+        def __init__(self, *args: int, **kwargs: int) -> None:
+            super().__init__(*args, **kwargs)
+            self.hub = gevent.get_hub()
+
+    with mock.patch.dict(sys.modules, gevent=gevent), mock.patch("socket.socket", GreenSocket):
+        kgs = connected_to(start_node())
+        assert count_threads(kgs) == 0
+
+        gevent.get_hub.return_value = "second"
+        assert count_threads(kgs) == 1
+
+
 # A busy machine must not cause a hedge.
 with mock.patch.object(_call, "hedge_delay", lambda *_: PATIENCE / 2):
     only_a_new_connection_needs_a_thread()
     a_response_that_stalls_anywhere_can_still_win()
     the_exception_of_a_signal_handler_reaches_the_caller()
+    a_call_that_goes_on_in_a_child_leaves_no_connection_there()
+    a_socket_of_gevent_stays_in_its_thread()
