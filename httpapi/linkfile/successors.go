@@ -9,9 +9,9 @@ import (
 // successors holds the rows that follow an expired link. A table may have the alias sale for a past campaign,
 // and further down for the current one. The first row would get the alias, and visitors would get a 410.
 type successors struct {
-	rows []heldRow
+	rows []*heldRow
 	size int
-	live map[uint64]int // the last line of a held link that has not expired, by the hash of its name
+	live map[uint64]*heldRow // the last held link that has not expired, by the hash of its name
 }
 
 type heldRow struct {
@@ -20,7 +20,7 @@ type heldRow struct {
 }
 
 // size is roughly the memory of a row, so that maxHeld bytes are over 10,000 rows.
-func (h heldRow) size() int { return 2*len(h.Source) + 1024 }
+func (h *heldRow) size() int { return 2*len(h.Source) + 1024 }
 
 // Next returns the next row, or io.EOF after the last one. After any other error, nothing more
 // can be read. If the file has no rows, the error is ErrNoLinks.
@@ -34,8 +34,8 @@ func (f *File) Next() (Row, error) {
 
 	f.holdSuccessors()
 	name, id := nameOf(row)
-	if line := f.successors.live[id]; line != 0 {
-		row.Link, row.Fault = client.NewLink{}, fmt.Errorf("the link has expired, and line %d has another link with the alias %s", line, name)
+	if later := f.successors.live[id]; later != nil {
+		row.Link, row.Fault = client.NewLink{}, fmt.Errorf("the link has expired, and line %d has another link with the alias %s", later.Line, name)
 	}
 	return row, nil
 }
@@ -52,8 +52,8 @@ func (f *File) nextInOrder() (Row, error) {
 	}
 
 	first := s.rows[0]
-	s.rows[0], s.rows, s.size = heldRow{}, s.rows[1:], s.size-first.size()
-	if _, id := nameOf(first.Row); s.live[id] == first.Line {
+	s.rows[0], s.rows, s.size = nil, s.rows[1:], s.size-first.size()
+	if _, id := nameOf(first.Row); s.live[id] == first {
 		delete(s.live, id)
 	}
 	return first.Row, first.err
@@ -62,16 +62,16 @@ func (f *File) nextInOrder() (Row, error) {
 func (f *File) holdSuccessors() {
 	s := &f.successors
 	if s.live == nil {
-		s.live = map[uint64]int{}
+		s.live = map[uint64]*heldRow{}
 	}
 
 	for s.size < maxHeld && (len(s.rows) == 0 || s.rows[len(s.rows)-1].err == nil) {
-		var next heldRow
+		next := &heldRow{}
 		next.Row, next.err = f.readRow()
 		s.rows, s.size = append(s.rows, next), s.size+next.size()
 		if next.err == nil && next.Fault == nil && next.Link.Alias != "" && !f.hasExpired(next.Row) {
 			_, id := nameOf(next.Row)
-			s.live[id] = next.Line
+			s.live[id] = next
 		}
 	}
 }

@@ -30,3 +30,18 @@ sale,https://a.test/2023,2023-06-01,2023-07-31
 	const refusal = "  the link has expired, and line 6 has another link with the alias sale"
 	check.DeepEqual(t, got, []string{"2" + refusal, "3 fair <nil>", "4" + refusal, "5 fair <nil>", "6 sale <nil>", "7 sale <nil>"})
 }
+
+func TestAllExpiredLinksOfOneLineLeaveTheirAlias(t *testing.T) {
+	const expired = `{"alias":"sale","url":"https://a.test/old","created_at":"2021-06-01","expires_at":"2021-07-31"},`
+	document := "[" + expired + expired + `{"alias":"sale","url":"https://a.test/now"}]`
+	f := check.Must(Open(strings.NewReader(document), Options{KeepHistory: true}))
+
+	var imported []string
+	for row, err := f.Next(); err != io.EOF; row, err = f.Next() {
+		check.NoError(t, err)
+		if row.Fault == nil {
+			imported = append(imported, row.Link.URL)
+		}
+	}
+	check.DeepEqual(t, imported, []string{"https://a.test/now"})
+}
