@@ -41,8 +41,14 @@ type Interceptor func(cmd *pb.Command, apply func() []propose.Answer) []propose.
 // logs begin alike.
 func NewLog(t *testing.T) *Log {
 	t.Helper()
+	return NewLogAt(t, fsm.Version)
+}
+
+// NewLogAt is NewLog for a cluster that uses the given command set.
+func NewLogAt(t *testing.T, version uint32) *Log {
+	t.Helper()
 	l := emptyLog(t)
-	l.form(fsm.Version)
+	l.form(version)
 	return l
 }
 

@@ -13,12 +13,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func newHandler(t *testing.T) (*Handler, *parttest.Log) {
-	log := parttest.NewLog(t)
+	return handlerOn(t, parttest.NewLog(t))
+}
+
+func handlerOn(t *testing.T, log *parttest.Log) (*Handler, *parttest.Log) {
 	log.Must(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: fsm.DefaultKeyspace, Count: 10 * fsm.MaxReturn}}})
 	return &Handler{
 		Machine: log.Machine,
@@ -36,7 +40,7 @@ func take(t *testing.T, h *Handler, count uint64, once string) *pb.ReturnKeys {
 	check.NoError(t, err)
 	id, err := h.SpaceID(t.Context(), "")
 	check.NoError(t, err)
-	op := &pb.ReturnKeys{As: "ann", Receipt: h.Receipt(id, grants, "ann")}
+	op := &pb.ReturnKeys{As: "ann", Receipt: h.Receipt(id, grants, "ann", false)}
 	for _, g := range grants {
 		for key := range slices.Chunk(g.Keys, 6) {
 			op.Keys = append(op.Keys, string(key))
@@ -51,6 +55,21 @@ func TestARetriedKeyRequestGetsTheSameKeys(t *testing.T) {
 	if len(first) != 3 || !slices.Equal(first, again) || slices.Contains(first, other[0]) {
 		t.Errorf("%v, then %v, and %v for another request; want the same 3 keys twice, and then others", first, again, other)
 	}
+}
+
+func TestKeysThatWereBufferedBeforeTheUpgradeGetTheNewSignature(t *testing.T) {
+	h, log := handlerOn(t, parttest.NewLogAt(t, cmdset.EarlierReceipts-1))
+	grants, _, err := h.TakeOnce(t.Context(), "", 3, "ann", nil)
+	check.NoError(t, err)
+	id := check.Must(h.SpaceID(t.Context(), ""))
+	former := h.Receipt(id, grants, "", false)
+	check.DeepEqual(t, h.Receipt(id, grants, "", true), former)
+
+	log.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: cmdset.EarlierReceipts}}})
+	secret := h.Machine.ReceiptSecret()
+	split := check.Must(fsm.OpenReceipt(secret, former)).SealSplit("", nil, secret)
+	check.DeepEqual(t, h.Receipt(id, grants, "", true), split)
+	check.DeepEqual(t, h.Receipt(id, grants, "", false), former)
 }
 
 func TestOnlyTheOwnerReturnsKeys(t *testing.T) {
