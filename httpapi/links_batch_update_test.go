@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -43,6 +44,46 @@ func TestBatchOfChanges(t *testing.T) {
 
 		tooMany := strings.Repeat(`{"key":"abc","title":"t"}`+"\n", client.MaxBatchChanges+1)
 		send(t, s, "POST", "/v1/links/batch/update", tooMany, ndjson).wantProblem(413, "body_too_large")
+	})
+}
+
+func TestBatchOfChangesAsksTheLeaderOnceForStoredTargets(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		n := nodeWith(t, linksByKey{
+			"abc":  {Url: "https://a.example/", Alias: true},
+			"loop": {Url: "https://s.example/abc", Alias: true},
+		})
+		s := serverWith(t, Config{Service: n, BaseURL: "https://s.example"})
+		reads := 0
+		n.hook = func(_ context.Context, method string) {
+			if method == "Link" || method == "FindLinks" {
+				reads++
+			}
+		}
+
+		var body string
+		for _, key := range []string{"loop", "abc", "missing"} {
+			body += `{"key":"` + key + `","url":"https://s.example/abc"}` + "\n"
+		}
+		got := outcomes(t, send(t, s, "POST", "/v1/links/batch/update", body, ndjson))
+		check.DeepEqual(t, []string{got[0].Code, got[1].Code, got[2].Code}, []string{"", "invalid_url", "link_not_found"})
+		check.Equal(t, reads, 1)
+	})
+}
+
+func TestBatchOfChangesIsReplayedAfterItsDomainIsDeleted(t *testing.T) {
+	t.Parallel()
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		post := func(key string) exchange {
+			return send(t, n.s, "POST", "/v1/links/batch/update?domain=go.example", `{"key":"abc","title":"t"}`, "Idempotency-Key: "+key)
+		}
+		post("k").wantStatus(200)
+		n.send("POST", "/v1/links/bulk/delete?domain=go.example", `{"all":true}`).wantStatus(200)
+		n.send("DELETE", "/v1/domains/go.example", "").wantStatus(204)
+
+		post("k").wantStatus(200).wantHeader("Idempotent-Replay", "true")
+		post("other").wantProblem(404, "domain_not_found")
 	})
 }
 

@@ -130,7 +130,7 @@ func TestBadShortURLs(t *testing.T) {
 				e.wantShlink(400, "invalid-data", element)
 				check.Equal(t, node.counts().Links, links)
 				if element != "domain" { // only the log knows whether a domain exists
-					wantOnlyCalls(t, node, "Link") // an update may keep a stored target that points to kgs
+					wantOnlyCalls(t, node, "FindLinks") // an update may keep a stored target that points to kgs
 				}
 			}
 		}

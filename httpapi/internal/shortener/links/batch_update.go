@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,9 +28,6 @@ func (h *Handler) UpdateBatch(ctx context.Context, c echo.Context) error {
 	if err := h.beginBatch(ctx, c); err != nil {
 		return err
 	}
-	if err := access.MissingDomain(c); err != nil {
-		return err
-	}
 	key, err := request.IdempotencyKey(c.Request().Header)
 	if err != nil {
 		return err
@@ -43,6 +41,7 @@ func (h *Handler) UpdateBatch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
+	find := h.newFinder(ctx)
 	faults := make([]error, len(lines))
 	changes := make([]cluster.LinkChange, 0, len(lines))
 	for i, l := range lines {
@@ -53,11 +52,16 @@ func (h *Handler) UpdateBatch(ctx context.Context, c echo.Context) error {
 
 		faults[i] = l.err
 		if l.err == nil {
-			faults[i] = h.decodeChange(ctx, c, l.data, &change)
+			faults[i] = h.decodeChange(c, find, l.data, &change)
 		}
 		if faults[i] == nil {
 			changes = append(changes, change)
 		}
+	}
+
+	isRepeat := func(change cluster.LinkChange) bool { return h.Access.IsRepeat(change.Idempotency) }
+	if missing := access.MissingDomain(c); missing != nil && !slices.ContainsFunc(changes, isRepeat) {
+		return missing
 	}
 
 	outcomes := h.Node.ChangeLinks(ctx, changes)
@@ -90,7 +94,7 @@ func readChangeLines(c echo.Context) (lines []line, err error) {
 }
 
 // decodeChange sets the update of change from a line, with the checks of a PATCH.
-func (h *Handler) decodeChange(ctx context.Context, c echo.Context, data []byte, change *cluster.LinkChange) error {
+func (h *Handler) decodeChange(c echo.Context, find linkFinder, data []byte, change *cluster.LinkChange) error {
 	var key, domain string
 	decode := func(body []byte, r *http.Request) (*linkjson.Update, error) {
 		return linkjson.DecodeUpdate(h.Site, h.Creator(c), body, r, strictjson.String("key", &key), strictjson.String("domain", &domain))
@@ -112,7 +116,7 @@ func (h *Handler) decodeChange(ctx context.Context, c echo.Context, data []byte,
 	case h.Access.IsRepeat(change.Idempotency):
 		wanted, err = decode(data, site.AsRepeat(r))
 	default:
-		wanted, err = h.keepingTargets(ctx, id, decode)(data, r)
+		wanted, err = keepingTargets(find, id, decode)(data, r)
 	}
 	if err != nil {
 		return err
@@ -122,7 +126,7 @@ func (h *Handler) decodeChange(ctx context.Context, c echo.Context, data []byte,
 		return problem.Field("password").Invalidf("not in a batch of changes; send password_hash, or a PATCH for this link")
 	}
 	change.Update = wanted.Changes
-	return h.completeUpdate(ctx, c, id, wanted)
+	return h.completeUpdate(c, find, id, wanted)
 }
 
 // idOfLine returns the ID of the link that the fields domain and key of a line name.
