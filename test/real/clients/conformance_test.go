@@ -115,7 +115,7 @@ func (s subject) fork(t *testing.T, in installation) {
 // exit checks that pools work, and return their keys, while the interpreter exits.
 func (s subject) exit(t *testing.T, in installation) {
 	got := slices.Sorted(strings.FieldsSeq(s.runProgram(t, in, "exiting")))
-	if want := []string{"del:11", "del:7", "generator:7"}; !slices.Equal(got, want) {
+	if want := []string{"del:7", "del:7", "generator:7"}; !slices.Equal(got, want) {
 		t.Errorf("the pools have returned %q, want %q", got, want)
 	}
 }

@@ -22,14 +22,16 @@ RESERVE = 100  # the size of a slow pool's requests, once it has handed out enou
 class _Stock:
     """The keys of one process.
 
-    Takes hold the lock, but never while they wait. A refill adds its keys without the lock, because a signal handler
-    may interrupt a take and call close, which waits for that refill.
+    Most takes only pop a key from current, without the lock. So keys may leave a list only through list.pop, which is
+    atomic. The other takes hold the lock, but never while they wait. A refill adds its keys without the lock, because
+    a signal handler may interrupt a take and call close, which waits for that refill.
     """
 
     size: int  # the number of keys per request that suits the recent rate
     lock: threading.RLock
-    handed_out: int = 0
     current: Keys | None = None
+    check_at: int = 0  # while current has more keys than this, a take has nothing to do but pop one
+    opened: int = 0  # the keys that were handed out, plus those in current
     fetched: int = 0  # the number of keys that current began with
     began: float = 0.0  # when it did
     ready: list[Keys] = field(default_factory=list)  # more than one only if a forgotten request has delivered
@@ -80,10 +82,13 @@ class Pool:
         It only raises the error of a request that began after the call, so without a cluster it can wait for about
         twice the client's timeout.
         """
-        return self.take_with_receipt()[0]
+        return (self._pop_unchecked() or self.take_with_receipt())[0]
 
     def take_with_receipt(self) -> tuple[str, str]:
         """Like take, with the receipt that some key spaces require for a link."""
+        if taken := self._pop_unchecked():
+            return taken
+
         stock = self._own_stock()
         # The error of this request may say nothing about the cluster: a serverless platform may have frozen the
         # process until the request timed out.
@@ -105,6 +110,9 @@ class Pool:
 
     async def take_with_receipt_async(self) -> tuple[str, str]:
         """Like take_with_receipt, for asyncio."""
+        if taken := self._pop_unchecked():
+            return taken
+
         stock = self._own_stock()
         earlier = stock.refill  # see take_with_receipt
 
@@ -140,9 +148,8 @@ class Pool:
         with stock.lock:
             stock.drained = True
             for taken in [stock.current, *stock.ready]:
-                if taken and taken.keys:
-                    rest.append((taken.receipt, taken.keys.copy()))
-                    taken.keys.clear()  # a take that this call has interrupted still refers to the list
+                if taken and (keys := _pop_all(taken.keys)):
+                    rest.append((taken.receipt, keys))
 
         returned = 0
         failure = None
@@ -158,6 +165,18 @@ class Pool:
             raise failure
         return returned
 
+    def _pop_unchecked(self) -> tuple[str, str] | None:
+        """Like _pop, but without the lock, and only if no request is due."""
+        stock = self._stock.get()
+        current = stock.current
+        if self._closed or not current or len(current.keys) <= stock.check_at:
+            return None
+
+        try:
+            return current.keys.pop(), current.receipt
+        except IndexError:  # another thread was faster
+            return None
+
     def _pop(self, stock: _Stock) -> tuple[str, str] | None:
         """Hand out a key with its receipt, if there is one. Start the next request once few remain."""
         if self._closed:
@@ -168,14 +187,26 @@ class Pool:
             self._use_next(stock)
 
         current = stock.current
-        if not (current and current.keys):
+        if not current:
             return None
-        key = current.keys.pop()
-        stock.handed_out += 1
+        try:
+            key = current.keys.pop()
+        except IndexError:
+            return None
 
-        if not stock.ready and len(current.keys) <= self._next_count(stock) // 2:
-            self._fetch(stock)
+        self._fetch_if_due(stock, len(current.keys))
         return key, current.receipt
+
+    def _fetch_if_due(self, stock: _Stock, left: int) -> None:
+        """Start the next request if few keys are left, and set when a take must check that again."""
+        due_at = self._next_count(stock) // 2
+        if left > due_at:
+            stock.check_at = (left + due_at) // 2 + 1  # halfway, because each take can raise due_at by one
+            return
+
+        stock.check_at = 0  # before the request starts, whose end resets it
+        if not stock.ready:
+            self._fetch(stock)
 
     def _next_count(self, stock: _Stock) -> int:
         """Return the number of keys for a request that starts now.
@@ -183,7 +214,8 @@ class Pool:
         Together with the current ones, they are no more than the pool has handed out. A busy pool thus grows by half
         with each request.
         """
-        room = max(stock.handed_out, FIRST) - (len(stock.current.keys) if stock.current else 0)
+        left = len(stock.current.keys) if stock.current else 0
+        room = max(stock.opened - left, FIRST) - left
         return min(max(room, self._min_count), stock.size)
 
     def _use_next(self, stock: _Stock) -> None:
@@ -193,8 +225,9 @@ class Pool:
             fit = int(stock.fetched * AHEAD / max(now - stock.began, 0.001))
             stock.size = min(max(fit, stock.size // 2, self._min), 4 * stock.size, self._max)
 
+        stock.fetched = len(stock.ready[0].keys)
+        stock.opened += stock.fetched
         stock.current = stock.ready[0]
-        stock.fetched = len(stock.current.keys)
         stock.began = now
         del stock.ready[0]  # last, so that an exception from a signal handler loses no keys
 
@@ -211,14 +244,15 @@ class Pool:
         return refill
 
     def _run(self, stock: _Stock, refill: Refill, count: int) -> None:
+        failure = None
         try:
             self._add_keys(stock, count)
         except Exception as error:
-            refill.finish(error)
-            return
+            failure = error
 
-        refill.finish(None)
-        if stock.drained:
+        refill.finish(failure)
+        stock.check_at = sys.maxsize  # without new keys, the next take must start another request
+        if stock.drained and not failure:
             with suppress(KgsError):  # no caller is left to hear of it
                 self._drain(stock)
 
@@ -246,3 +280,12 @@ class Pool:
             detail += f"; revoke the take {taken.take}, which the pool could not: {error}"
         problem = Problem(409, {"code": "keyspace_redeemable", "detail": detail}, {})
         return verdict(False, str(problem), problem, None)
+
+
+def _pop_all(keys: list[str]) -> list[str]:
+    """Empty a list from which takes may still pop, and return the keys that they did not get."""
+    popped = []
+    with suppress(IndexError):
+        while True:
+            popped.append(keys.pop())
+    return popped[::-1]

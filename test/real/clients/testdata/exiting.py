@@ -52,5 +52,5 @@ generator = numbers(new_pool(Client))
 next(generator)
 # The stalled thread keeps the globals of this module alive, so another module holds what must be finalized.
 holder = sys.modules["holder"] = type(sys)("holder")
-vars(holder).update(generator=generator, unused=unused, fetching=Owner(new_pool(Stalling), 4))
+vars(holder).update(generator=generator, unused=unused, fetching=Owner(new_pool(Stalling), 8))
 del generator, unused, holder

@@ -173,6 +173,52 @@ def a_pool_survives_a_signal_at_any_moment() -> None:
         assert step > 50, step
 
 
+def a_take_during_close_gets_no_returned_key(step: int) -> bool:
+    """Let a take that has passed its checks pop its key at one moment of close."""
+    kgs = Counting()
+    pool = Pool(kgs, min_size=20, max_size=20)
+    keys = [pool.take()]
+    current = pool._stock.get().current
+    assert current
+
+    def pop() -> None:
+        with suppress(IndexError):
+            keys.append(current.keys.pop())
+
+    was_interrupted = interrupt(step, pop, pool.close)
+    assert sorted(map(int, keys + kgs.returned)) == list(range(20)), (step, keys, kgs.returned)
+    return was_interrupted
+
+
+def takes_and_close_share_no_key() -> None:
+    step = 0
+    while a_take_during_close_gets_no_returned_key(step):
+        step += 1
+    assert step > 10, step
+
+
+def few_takes_check_whether_a_request_is_due() -> None:
+    pool = Pool(Counting())
+    with mock.patch.object(pool, "_pop", wraps=pool._pop) as checks:
+        keys = {pool.take() for _ in range(20_000)}
+    assert len(keys) == 20_000
+    assert checks.call_count < 2000, checks.call_count
+
+
+def a_failed_request_is_repeated_before_the_pool_is_empty() -> None:
+    kgs = Counting()
+    pool = Pool(kgs, min_size=20, max_size=20)
+    earlier_threads = set(threading.enumerate())
+    pool.take()
+
+    with mock.patch.object(kgs, "take", side_effect=OSError) as requests:
+        for taken in range(2, 15):
+            pool.take()
+            for thread in set(threading.enumerate()) - earlier_threads:
+                thread.join(PATIENCE)
+            assert requests.call_count == max(0, taken - 9), (taken, requests.call_count)
+
+
 class Wrapper:
     """Like the sockets of eventlet, it is no subclass of the real socket, and only its instances have the methods."""
 
@@ -204,5 +250,8 @@ a_take_outlives_a_stalled_request_and_late_keys_are_used()
 a_take_reports_that_its_own_request_is_overdue()
 keys_that_arrive_after_close_are_returned()
 a_pool_survives_a_signal_at_any_moment()
+takes_and_close_share_no_key()
+few_takes_check_whether_a_request_is_due()
+a_failed_request_is_repeated_before_the_pool_is_empty()
 failover_works_with_wrapped_sockets()
 addresses_are_trimmed()
