@@ -1,7 +1,9 @@
 """The fields have the names of the HTTP API. The page /docs of a node explains each."""
 
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from dataclasses import MISSING, dataclass, field, fields
 from datetime import date, datetime, timedelta
+from functools import cache
 from typing import Any, Literal, TypedDict, TypeVar
 from uuid import UUID
 
@@ -123,13 +125,41 @@ class Link:
     deletes_at: datetime | None = None
 
 
+class _Layout:
+    """What build needs to know about the fields of a dataclass."""
+
+    def __init__(self, kind: type) -> None:
+        self.defaults = {f.name: f.default for f in fields(kind)}
+        self.factories = [(f.name, f.default_factory) for f in fields(kind) if f.default_factory is not MISSING]
+        self.required = {f.name for f in fields(kind) if f.default is MISSING and f.default_factory is MISSING}
+        self.times = [name for name in self.defaults if name.endswith("_at") or name in ("not_before", "time")]
+
+
+_layout_of: Callable[[type], _Layout] = cache(_Layout)
+
+
 def build(kind: type[T], data: dict[str, Any], **decoded: object) -> T:
-    """Return a dataclass with the fields that it knows, because newer nodes may send more."""
-    known = {name: data[name] for name in vars(kind)["__dataclass_fields__"].keys() & data.keys()}
-    for name, value in known.items():
-        if name.endswith("_at") or name in ("not_before", "time"):
-            known[name] = datetime.fromisoformat(value.replace("Z", "+00:00"))
-    return kind(**{**known, **decoded})
+    """Return a dataclass with the fields that it knows, because newer nodes may send more.
+
+    It does not call __init__, which in a frozen class takes longer than parsing the JSON.
+    """
+    layout = _layout_of(kind)
+    if not data.keys() >= layout.required:
+        raise TypeError(f"{kind.__name__} lacks {', '.join(sorted(layout.required - data.keys()))}")
+
+    values = {**layout.defaults, **data, **decoded}
+    if len(values) > len(layout.defaults):
+        values = {name: values[name] for name in layout.defaults}
+    for name, factory in layout.factories:
+        if values[name] is MISSING:
+            values[name] = factory()
+    for name in layout.times:
+        if name in data:
+            values[name] = datetime.fromisoformat(data[name].replace("Z", "+00:00"))
+
+    built = object.__new__(kind)
+    object.__setattr__(built, "__dict__", values)
+    return built
 
 
 def decode_link(data: dict[str, Any]) -> Link:

@@ -1,12 +1,14 @@
-"""Checks the types that programs pass for times, durations and ids."""
+"""Checks the types that programs pass for times, durations and ids, and the objects that they get."""
 
 import io
 import sys
 from collections.abc import Callable
 from datetime import date, datetime, timedelta, timezone
+from unittest import mock
 from uuid import uuid4
 
-from kgs_client import Client
+from kgs_client import Client, Link
+from kgs_client._types import decode_link
 
 token, *addresses = sys.argv[1:]
 kgs = Client(addresses, token=token, timeout=timedelta(minutes=2))
@@ -57,3 +59,11 @@ equal(got.known, 2)
 equal(kgs.inspect(71000001, keyspace="orders").key, "71000001")
 refused(lambda: kgs.exclude("71000001", keyspace="orders"), "not a single text")
 refused(lambda: kgs.exclude([71000001, (71000002,)], keyspace="orders"), "index 1")
+
+# A decoded link is what the slow constructor would make, without the members of a newer node.
+members = {"key": "a", "short_url": "s", "url": url, "redirect": 302, "alias": True}
+with mock.patch.object(Link, "__init__", side_effect=AssertionError):
+    first, second = (decode_link({**members, "created_at": "2099-01-31T00:00:00Z", "newer": 1}) for _ in range(2))
+first.tags.append("own")
+equal(list(vars(second).items()), list(vars(Link(**members, created_at=midnight)).items()))
+refused(lambda: decode_link(members), "created_at")
