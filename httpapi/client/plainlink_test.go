@@ -11,6 +11,10 @@ const linkStart = `{"key":"abc","short_url":"http://go.test/abc","url":"https://
 var linkEndings = map[string]bool{ // whether the line is plain
 	`false}`: true,
 	`true,"title":"Café","tags":["a",",","]"],"forward_query":true,"owner":"ann","created_by":"bob"}`: true,
+	`true,"updated_at":"2027-02-03T04:05:06Z","owner":"ann","version":12,"updated_by":"bob"}`:         true,
+	`true,"updated_at":""}`:       false,
+	`true,"version":1.5}`:         false,
+	`true,"version":null}`:        false,
 	`true,"title":"\"a\""}`:       false,
 	`true,"tags":[]}`:             false,
 	`true,"tags":[1]}`:            false,
@@ -42,4 +46,22 @@ func FuzzPlainLinkIsThatOfTheJSON(f *testing.F) {
 			t.Errorf("%s: got %+v, want %+v, %v", line, got, want, err)
 		}
 	})
+}
+
+func TestOnlyAMemberNamedCodeMakesALineAnError(t *testing.T) {
+	tagged := linkStart + `true,"tags":["code"],"paused":true}`
+	link, err := decodeBatchLine([]byte(tagged), Meta{})
+	if err != nil || link.Err != nil {
+		t.Fatalf("got %+v, %v, want a link", link, err)
+	}
+
+	refused := `{"title":"Taken","status":409,"code":"alias_taken","line":2,"existing":` + tagged + `}`
+	got, err := decodeBatchLine([]byte(refused), Meta{Node: "n1"})
+	want := BatchResult{
+		Err:      &Error{Title: "Taken", Status: 409, Code: CodeAliasTaken, Line: 2, Node: "n1"},
+		Existing: link.Link,
+	}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
 }
