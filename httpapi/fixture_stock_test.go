@@ -89,6 +89,10 @@ func newStockedNode(t *testing.T) *stockedNode {
 func (n *testNode) cancelARestore(backup string) (id string) {
 	n.t.Helper()
 
+	// The job needs one write after another. If writes took no virtual time, it could end before the cancellation.
+	n.disk.Slow(time.Millisecond)
+	defer n.disk.Slow(0)
+
 	started, err := n.Node.StartRestore(n.t.Context(), strings.NewReader(backup), cluster.RestoreRequest{})
 	check.NoError(n.t, err)
 	id = started.Job.Request.Restore
