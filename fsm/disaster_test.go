@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -315,6 +316,68 @@ func TestP1_ARetryGetsNoKeysFromBeforeASuspension(t *testing.T) {
 		check.NotEqual(t, w.keysOf(digits, fresh)[0], stored[0])
 		check.Equal(t, w.both(take()).Replayed, true)
 	})
+}
+
+func TestP1_ARetryGetsNoLinkWithAKeyFromBeforeASuspension(t *testing.T) {
+	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
+		w := newClusterOfToday(t, "c")
+		// A front end has no key yet, and does not know the key space of a domain.
+		atFrontEnd := func(space string) *pb.Command {
+			return idempotent(cmd(&pb.CreateLink{Link: &pb.Link{}}), "link in "+space)
+		}
+		create := func(space string) *pb.Command {
+			w.both(generate(space, 100))
+			grant := w.both(lease(space, 1)).Grants[0]
+			c := w.generated(space, grant.Lease, grant.From)
+			c.Idempotency = atFrontEnd(space).Idempotency
+			return c
+		}
+		w.both(createKeyspace(&pb.Keyspace{Name: "large", Alphabet: "0123456789", Length: 12}))
+		stored := w.both(create(digits)).Key
+		large := w.both(create("large")).Key
+		named := func() *pb.Command { return idempotent(alias(w.key(digits, 500)), "alias") }
+		check.Equal(t, w.both(named()).Code, pb.Code_OK)
+
+		strike(w)
+		answers := check.Must(w.m.Answered([]*pb.Command{atFrontEnd(digits), atFrontEnd("large")}, w.now))
+		check.Equal(t, answers[0], nil)
+		check.Equal(t, answers[1].GetKey(), large)
+
+		w.resume(digits, stored)
+		fresh := w.both(create(digits))
+		check.Equal(t, fresh.Code, pb.Code_OK)
+		check.NotEqual(t, fresh.Key, stored)
+		check.Equal(t, w.both(create(digits)).Key, fresh.Key)
+
+		check.Equal(t, w.both(create("large")).Key, large)
+		check.Equal(t, w.both(named()).Replayed, true)
+	})
+}
+
+// A third history has issued the keys, and the loser knows them only from the admin's list.
+func TestP1_ARetryGetsNoKeysThatTheLoserHasExcluded(t *testing.T) {
+	w := newClusterOfToday(t, "c")
+	take := func() *pb.Result {
+		return w.both(idempotent(cmd(&pb.Lease{Keyspace: digits, Count: 3, Direct: true}), "job"))
+	}
+	exclude := func(reported bool, key string) {
+		op := &pb.ExcludeKeys{Keyspace: digits, Keys: []string{key}, Term: w.term, InUse: true, Reported: reported}
+		check.Equal(t, w.both(cmd(op)).Code, pb.Code_OK)
+	}
+	w.both(generate(digits, 100))
+	stored := w.keysOf(digits, take())
+
+	// An admin may list the caller's own keys, and a stale copy then reports that exclusion.
+	exclude(false, stored[0])
+	exclude(true, stored[0])
+	exclude(true, w.key(digits, 50))
+	check.DeepEqual(t, w.keysOf(digits, take()), stored)
+
+	exclude(true, stored[1])
+	fresh := take()
+	check.Equal(t, fresh.Replayed, false)
+	check.Equal(t, slices.Contains(w.keysOf(digits, fresh), stored[1]), false)
+	check.Equal(t, take().Replayed, true)
 }
 
 // The disks are rolled back to the same snapshot twice. Ann's key is not in use, so the second list lacks it.

@@ -1,10 +1,14 @@
 package fsm
 
 import (
-	"cmp"
+	"errors"
+	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -15,25 +19,29 @@ func ReplaysKeys(result *pb.Result) bool {
 
 // CheckReplay returns the result that the caller of cmd may get. Normally that is the given result. But a
 // retry gets a stored result, whose keys may no longer belong to the caller: some were returned since, the
-// loser of a split brain has reported some, or they are voucher codes that were all revoked. In these cases
-// CheckReplay returns a refusal with the log index of the result. Before the call, this node must have applied
-// everything that was committed before the retry arrived.
+// loser of a split brain has reported some (or the generated key of a link), or they are voucher codes that were
+// all revoked. In these cases CheckReplay returns a refusal with the log index of the result. Before the call,
+// this node must have applied everything that was committed before the retry arrived.
 //
-// The refusal for returned or reported keys reuses the error code NOT_RETURNABLE, which a lease never gets otherwise.
+// The refusal for returned or reported keys reuses the error code NOT_RETURNABLE, which these commands never get otherwise.
 // Here it means [ErrKeysReturned]. With a new error code, a front end of an older release would report an
 // internal error, and its clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
-	if !ReplaysKeys(result) {
+	if !result.GetReplayed() {
+		return result, nil
+	}
+	name, hasKeys := dedup.IssuedFrom(cmd, result, m.keys.Published())
+	if !hasKeys {
 		return result, nil
 	}
 
-	tiers, err := m.publishedTiers(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace()))
+	tiers, err := m.publishedTiers(name)
 	if err != nil {
 		return nil, err
 	}
 
 	// The caller may never have received the first answer. Then only the other side has issued these keys so far.
-	isReported, err := keytable.WasReported(m.db, tiers, result.Grants)
+	isReported, err := keytable.WasReported(m.db, tiers, grantsOf(result, tiers))
 	if err != nil {
 		return nil, err
 	}
@@ -41,6 +49,9 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 		return refuseReplay(result, pb.Code_NOT_RETURNABLE, "the other side of a split brain has issued keys of the first answer"), nil
 	}
 
+	if cmd.GetCreateLink() != nil {
+		return result, nil
+	}
 	if cmd.GetTakeCodes() != nil {
 		revoked, err := codes.NewReader(m.db, tiers).IsAllRevoked(result.Take)
 		if !revoked {
@@ -54,6 +65,26 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 		return result, err
 	}
 	return refuseReplay(result, pb.Code_NOT_RETURNABLE, ErrKeysReturned.Error()), nil
+}
+
+// ReplayError returns the error of a command that issues keys, as its caller should see it. See [Machine.CheckReplay].
+func ReplayError(err error) error {
+	if errors.Is(err, ErrNotReturnable) {
+		return fmt.Errorf("%w, or issued by the other side of a split brain: other callers can have them; use a new idempotency key", ErrKeysReturned)
+	}
+	return err
+}
+
+// grantsOf returns the positions that a result has issued from the tiers of a key space.
+func grantsOf(result *pb.Result, tiers []spacerow.Tier) []*pb.Grant {
+	if result.Link == nil {
+		return result.Grants
+	}
+
+	_, key := schema.SplitID(result.Key)
+	tier, _ := spacerow.Locate(tiers, key)
+	pos, _ := tier.Perm.Position(key)
+	return []*pb.Grant{{Space: tier.ID, From: pos, Count: 1}}
 }
 
 // refuseReplay returns the refusal that replaces a stored result. It needs the log index: a front

@@ -48,3 +48,19 @@ func TestP1_ARetryGetsNoKeysThatTheLoserHasReported(t *testing.T) {
 	w.report(foreignKeys(w.lastLength(digits), end-1, end))
 	check.Equal(t, replay(), pb.Code_NOT_RETURNABLE)
 }
+
+func TestP1_ARetryGetsNoLinkWhoseKeyTheLoserHasReported(t *testing.T) {
+	w, _ := twoSides(t)
+	w.both(generate(digits, 100))
+	grant := w.both(lease(digits, 10)).Grants[0]
+	request := w.generated(digits, grant.Lease, grant.From)
+	stored := w.both(request)
+	stored.Replayed = true
+
+	replay := func() pb.Code { return check.Must(w.m.CheckReplay(request, stored)).Code }
+	w.report(foreignKeys(w.lastLength(digits), grant.From+1, grant.From+5))
+	check.Equal(t, replay(), pb.Code_OK)
+
+	w.report(foreignKeys(w.lastLength(digits), grant.From, grant.From+1))
+	check.Equal(t, replay(), pb.Code_NOT_RETURNABLE)
+}

@@ -44,7 +44,7 @@ func (w *world) withRareFields(plain *pb.Command) *pb.Command {
 		w.fill(op.CreateKeyspace.Keyspace, "restricted", "require_receipt", "writers_need_receipt", "no_leading_zero", "retired")
 		w.fill(op.CreateKeyspace.Keyspace, keyspaceState...)
 	case *pb.Command_ExcludeKeys:
-		w.fill(op.ExcludeKeys, "in_use")
+		w.fill(op.ExcludeKeys, "in_use", "reported")
 	case *pb.Command_Lease:
 		w.fill(op.Lease, "sealed")
 	case *pb.Command_Release:

@@ -2066,7 +2066,9 @@ type ExcludeKeys struct {
 	// The keys are a list of those in use, so kgs has issued most of them. A key that can never become unused
 	// again counts as known, and gets no row. The result lists no issued keys, and no voucher code is revoked.
 	// The keys may be longer than those of the key space.
-	InUse         bool `protobuf:"varint,157,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	InUse bool `protobuf:"varint,157,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	// Used with in_use: the list comes from the losing side of a split brain. See ClusterState.overlap_reported_at.
+	Reported      bool `protobuf:"varint,158,opt,name=reported,proto3" json:"reported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2139,6 +2141,13 @@ func (x *ExcludeKeys) GetDryRun() bool {
 func (x *ExcludeKeys) GetInUse() bool {
 	if x != nil {
 		return x.InUse
+	}
+	return false
+}
+
+func (x *ExcludeKeys) GetReported() bool {
+	if x != nil {
+		return x.Reported
 	}
 	return false
 }
@@ -5305,14 +5314,15 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x0e\n" +
 	"\x02as\x18\x03 \x01(\tR\x02as\x12\x16\n" +
-	"\x06partly\x18\x04 \x01(\bR\x06partly\"\xa7\x01\n" +
+	"\x06partly\x18\x04 \x01(\bR\x06partly\"\xc4\x01\n" +
 	"\vExcludeKeys\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12#\n" +
 	"\rrevoke_issued\x18\x04 \x01(\bR\frevokeIssued\x12\x17\n" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x16\n" +
-	"\x06in_use\x18\x9d\x01 \x01(\bR\x05inUse\"\xd1\x01\n" +
+	"\x06in_use\x18\x9d\x01 \x01(\bR\x05inUse\x12\x1b\n" +
+	"\breported\x18\x9e\x01 \x01(\bR\breported\"\xd1\x01\n" +
 	"\bExcluded\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\x04R\x05known\x12\x18\n" +

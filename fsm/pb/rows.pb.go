@@ -1965,8 +1965,11 @@ type ClusterState struct {
 	LastUnsplitLease uint64 `protobuf:"varint,24,opt,name=last_unsplit_lease,json=lastUnsplitLease,proto3" json:"last_unsplit_lease,omitempty"`
 	// A disaster may have lost a whole key space, so new small ones start suspended. See ConfirmKeyspaces.
 	KeyspacesInDoubt bool `protobuf:"varint,157,opt,name=keyspaces_in_doubt,json=keyspacesInDoubt,proto3" json:"keyspaces_in_doubt,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The last log index at which the losing side of a split brain reported an exclusion that this side lacked, of a
+	// key that this side had leased in a small key space. The other side may have been told that the key is in use.
+	OverlapReportedAt uint64 `protobuf:"varint,158,opt,name=overlap_reported_at,json=overlapReportedAt,proto3" json:"overlap_reported_at,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ClusterState) Reset() {
@@ -2165,6 +2168,13 @@ func (x *ClusterState) GetKeyspacesInDoubt() bool {
 		return x.KeyspacesInDoubt
 	}
 	return false
+}
+
+func (x *ClusterState) GetOverlapReportedAt() uint64 {
+	if x != nil {
+		return x.OverlapReportedAt
+	}
+	return 0
 }
 
 // Recovery is a place in the log at which the cluster was recovered with one node, or adopted
@@ -3174,7 +3184,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\x86\a\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xb7\a\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -3206,7 +3216,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"changeTerm\x12Q\n" +
 	"\x17earlier_receipt_secrets\x18\x17 \x03(\v2\x19.kgs.fsm.v1.EarlierSecretR\x15earlierReceiptSecrets\x12,\n" +
 	"\x12last_unsplit_lease\x18\x18 \x01(\x04R\x10lastUnsplitLease\x12-\n" +
-	"\x12keyspaces_in_doubt\x18\x9d\x01 \x01(\bR\x10keyspacesInDoubt\"\x9c\x01\n" +
+	"\x12keyspaces_in_doubt\x18\x9d\x01 \x01(\bR\x10keyspacesInDoubt\x12/\n" +
+	"\x13overlap_reported_at\x18\x9e\x01 \x01(\x04R\x11overlapReportedAt\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +

@@ -1,6 +1,11 @@
 package refmodel
 
-import "github.com/kgs-cluster/kgs/fsm/pb"
+import (
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
 
 const largeKeyspace = 10_000_000_000
 
@@ -95,15 +100,41 @@ func (m *Model) isUsedForGood(s *Space, key string) bool {
 	return used.Purpose == pb.Purpose_BLOCKED || used.Purpose == pb.Purpose_LEASE && isFinal
 }
 
-// isInDoubt reports whether c asks for keys of a key space that began small, and a stored result has keys from
-// before the last disaster.
+// isInDoubt reports whether a stored result answers c with keys of a key space that began small, from before the
+// last disaster or the last report of an overlap.
 func (m *Model) isInDoubt(stored *pb.Result, c *pb.Command) bool {
 	recoveries := m.State.Recoveries
-	if !m.since(20) || len(recoveries) == 0 || c.GetLease() == nil && c.GetTakeCodes() == nil {
+	isBeforeDisaster := len(recoveries) > 0 && stored.Index < recoveries[len(recoveries)-1].Index
+	if !m.since(20) || !isBeforeDisaster && stored.Index >= m.State.OverlapReportedAt {
 		return false
 	}
 
-	tiers := m.Lengths(c.GetLease().GetKeyspace() + c.GetTakeCodes().GetKeyspace())
-	isSmall := len(tiers) > 0 && tiers[0].Perm.Size() < largeKeyspace
-	return isSmall && len(stored.Grants) > 0 && stored.Index < recoveries[len(recoveries)-1].Index
+	if op := c.GetCreateLink(); op != nil {
+		isGenerated := stored.Link != nil && !stored.Found && op.Alias == "" && op.TakenKey == ""
+		key := stored.Key[strings.LastIndex(stored.Key, "/")+1:]
+		return isGenerated && slices.ContainsFunc(m.Spaces, func(s *Space) bool {
+			_, ok := s.Perm.Position(key)
+			return ok && s.hasLinks() && m.beganSmall(s.Row.Name)
+		})
+	}
+	asksForKeys := c.GetLease() != nil || c.GetTakeCodes() != nil
+	return asksForKeys && len(stored.Grants) > 0 && m.beganSmall(c.GetLease().GetKeyspace()+c.GetTakeCodes().GetKeyspace())
+}
+
+func (m *Model) beganSmall(name string) bool {
+	tiers := m.Lengths(name)
+	return len(tiers) > 0 && tiers[0].Perm.Size() < largeKeyspace
+}
+
+// noteOverlap records that the other side of a split brain has excluded a key that is leased here, and not excluded.
+func (m *Model) noteOverlap(s *Space, key string) {
+	pos, ok := s.Perm.Position(key)
+	if !ok || !m.beganSmall(s.Row.Name) {
+		return
+	}
+
+	isExcluded, _ := m.exclusion(s, pos)
+	if used := s.Used(pos); used != nil && used.Purpose == pb.Purpose_LEASE && !isExcluded {
+		m.State.OverlapReportedAt = m.index
+	}
 }

@@ -82,6 +82,10 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 	report, seen := &pb.Excluded{}, map[string]bool{}
 	for i, text := range op.Keys {
 		s, key := tierOfText(tiers, text)
+		if s != nil && op.Reported && !op.DryRun {
+			m.noteOverlap(s, key)
+		}
+
 		switch {
 		case s == nil:
 			report.Invalid++

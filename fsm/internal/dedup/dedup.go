@@ -22,8 +22,8 @@ import (
 
 // Filter stands between the log and the commands' effects. It belongs to the applying goroutine.
 type Filter struct {
-	tx      *txn.Txn
-	isSmall IsSmall
+	tx     *txn.Txn
+	spaces Keyspaces
 
 	sessions      map[uint64]*session
 	dirtySessions []*session
@@ -34,11 +34,8 @@ type Filter struct {
 	created []byte
 }
 
-// IsSmall reports whether a key space began so small that a disaster suspends it (package disaster).
-type IsSmall func(keyspace string) bool
-
 // New returns a Filter. Call Load before using it.
-func New(tx *txn.Txn, isSmall IsSmall) *Filter { return &Filter{tx: tx, isSmall: isSmall} }
+func New(tx *txn.Txn, spaces Keyspaces) *Filter { return &Filter{tx: tx, spaces: spaces} }
 
 // Apply returns execute(cmd). If cmd is a retry, it returns the original answer instead, and
 // does not call execute.

@@ -48,7 +48,7 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	record := &f.record
 	record.Reset()
 	found := f.tx.Get(store.Idempotency, rowKey, record)
-	if found && isStale(cmd, record, f.tx.State, f.tx.Time, f.isSmall) { // but not swept yet
+	if found && isStale(cmd, record, f.tx.State, f.tx.Time, f.spaces) { // but not swept yet
 		f.forgetRecord(schema.TimeKey(record.ExpiresAt, rowKey))
 		found = false
 	}
@@ -122,31 +122,8 @@ func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb
 }
 
 // isStale reports whether a record no longer answers cmd, which the leader has received at a time.
-func isStale(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, now int64, isSmall IsSmall) bool {
-	return isExpired(record, state, now) || asksForSmall(cmd, isSmall) && hasKeysFromBeforeDisaster(record, state)
-}
-
-// asksForSmall reports whether cmd takes keys of a small key space.
-func asksForSmall(cmd *pb.Command, isSmall IsSmall) bool {
-	if op := cmd.GetLease(); op != nil {
-		return isSmall(op.Keyspace)
-	}
-	op := cmd.GetTakeCodes()
-	return op != nil && isSmall(op.Keyspace)
-}
-
-// hasKeysFromBeforeDisaster reports whether a record grants keys that lost writes may have issued too.
-//
-// For example, n1 stores the answer for Ann, who never receives it. n3 lacks that entry, is recovered, and gives
-// the same keys to Bob. Then n3 is lost, and n1 is recovered. The admin's list has these keys, but does not say
-// that they are Bob's. So Ann's retry must get others.
-func hasKeysFromBeforeDisaster(record *pb.IdempotencyRecord, state *pb.ClusterState) bool {
-	if cmdset.Of(state) < cmdset.Disasters || len(state.Recoveries) == 0 {
-		return false
-	}
-
-	result, last := &pb.Result{}, state.Recoveries[len(state.Recoveries)-1]
-	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index < last.Index
+func isStale(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, now int64, spaces Keyspaces) bool {
+	return isExpired(record, state, now) || hasKeysInDoubt(cmd, record, state, spaces)
 }
 
 // isExpired reports whether a record no longer answers a request that the leader has received

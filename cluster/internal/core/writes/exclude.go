@@ -54,6 +54,7 @@ func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
 			RevokeIssued: op.RevokeIssued,
 			DryRun:       op.DryRun,
 			InUse:        op.InUse,
+			Reported:     op.Reported,
 		}},
 	}
 }

@@ -10,14 +10,14 @@ import (
 )
 
 // checkReplays keeps a retry from getting keys that its client no longer owns. A retry normally gets the
-// stored answer of the first attempt. checkReplays replaces that answer with a refusal if the client has
-// since given back any of its keys, or if all its voucher codes were revoked.
+// stored answer of the first attempt. checkReplays replaces that answer with a refusal in the cases that
+// [fsm.Machine.CheckReplay] lists, for example if the client has since given back one of its keys.
 //
 // machine must have applied all entries that were committed before the commands arrived, or the check could
 // miss that keys were given back.
 func checkReplays(machine *fsm.Machine, commands []*pb.Command, answers []propose.Answer) {
 	for i, answer := range answers {
-		if fsm.ReplaysKeys(answer.Result) {
+		if answer.Result.GetReplayed() {
 			answers[i] = checkedAnswer(machine, commands[i], answer.Result)
 		}
 	}

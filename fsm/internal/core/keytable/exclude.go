@@ -61,6 +61,9 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 
 	report := &pb.Excluded{}
 	places := locateAll(reachableTiers(tiers, op.InUse), op.Keys, report)
+	if op.Reported && !op.DryRun {
+		t.noteOverlap(tiers, places)
+	}
 	for _, place := range places {
 		// This lookup is much cheaper than a row, because neighboring positions share a row of used_keys.
 		if op.InUse && place.nth < len(tiers) && tiers[place.nth].staysUsed(place.pos) {

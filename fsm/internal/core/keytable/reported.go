@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/reported"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -54,6 +55,22 @@ func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 		}
 	}
 	return result
+}
+
+// noteOverlap sets ClusterState.OverlapReportedAt if the losing side of a split brain has excluded a key that this
+// side has leased, and has not excluded. A mere copy of this side's past has no such exclusion.
+func (t *Tables) noteOverlap(tiers []*tier, excluded []keyPlace) {
+	isOverlap := func(place keyPlace) bool {
+		if place.nth >= len(tiers) {
+			return false
+		}
+		tr := tiers[place.nth]
+		used := tr.usedAt(place.pos)
+		return used != nil && used.Purpose == pb.Purpose_LEASE && tr.exclusionAt(place.pos) == schema.NotExcluded
+	}
+	if disaster.IsSmall(tiers[0].row) && slices.ContainsFunc(excluded, isOverlap) {
+		t.tx.State.OverlapReportedAt = t.tx.Index
+	}
 }
 
 // WasReported reports whether the losing side of a split brain may have issued a key of the grants. tiers are

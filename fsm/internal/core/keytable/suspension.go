@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -61,6 +62,32 @@ func (t *Tables) BeganSmall(name string) bool {
 func (s *Spaces) BeganSmall(name string) bool {
 	tiers := s.Tiers[cmp.Or(name, spacerow.Default)]
 	return tiers != nil && tiers[0].Perm.Size() < disaster.LargeKeyspace
+}
+
+// OfLink returns the name of the key space that has generated the key of a link.
+func (t *Tables) OfLink(key string) (name string, ok bool) {
+	for _, i := range t.index.Candidates(key) {
+		if tr := t.all[i]; generates(tr.row, tr.perm, key) {
+			return tr.row.Name, true
+		}
+	}
+	return "", false
+}
+
+// OfLink is [Tables.OfLink] for other goroutines.
+func (s *Spaces) OfLink(key string) (name string, ok bool) {
+	for _, i := range s.index.Candidates(key) {
+		if row := s.formats[i]; generates(row, s.byID[row.Id].Perm, key) {
+			return row.Name, true
+		}
+	}
+	return "", false
+}
+
+// generates reports whether a tier can generate a key for a link.
+func generates(row *pb.Keyspace, perm *keyspace.Permutation, key string) bool {
+	_, ok := perm.Position(key)
+	return ok && spacerow.HasLinks(row)
 }
 
 // staysUsed reports whether a position is used, and can never become unused again.
