@@ -1528,7 +1528,7 @@ paths:
         `GET /rest/v3/short-urls/shorten?apiKey=TOKEN&longUrl=URL` does the same. With `format=txt`, it returns only the short URL. The token
         is then in the logs of every proxy on the way.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_retired, keyspace_suspended, keyspace_redeemable, keyspace_standalone,
+      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_retired, keyspace_suspended, keys_returned, keyspace_redeemable, keyspace_standalone,
         idempotency_mismatch, too_many_records]
       requestBody:
         required: true
