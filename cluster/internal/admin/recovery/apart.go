@@ -14,34 +14,41 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// Invariant: a readable data directory that has served apart from its cluster reports its keys and
-// codes before it is set aside. Otherwise the cluster would issue those keys again.
+// This file decides whether a node that rejoins its cluster must report its keys and voucher codes. The cluster
+// burns the reported keys: it marks them as used for good.
 //
-// A needless report can burn keys that the cluster has released since, so the directory first compares
-// its log with the leader's:
+// Invariant: if a readable data directory has served apart from its cluster, as in a split brain, it reports
+// before it is set aside. Otherwise the cluster would issue the same keys again.
+//
+// A needless report can burn keys that have since been returned to the cluster. So the node first compares the
+// directory's log with the leader's log:
 //
 //   - If the leader has the directory's last entry, it has all earlier ones too. Nothing is reported.
 //   - If the leader has another entry in place of a committed one, the directory was apart.
 //
-// The first rule needs a log with only one history. So a node stops before a leader overwrites an entry that
-// the node has applied (raftnet/fork.go). But raft cannot tell two histories apart if both have elected a leader
-// in the same term, and then appends one history to the other. The node's state diverges at that point, so a
-// directory whose state diverges always reports. A leader's snapshot can still replace a history unnoticed.
+// The first rule holds only if the directory's log contains a single history. So a node stops before a leader
+// overwrites an entry that the node has applied (raftnet/fork.go). But if two histories have each elected a
+// leader in the same term, raft cannot tell them apart, and appends one history to the other. The node's state
+// then differs from the leader's, so a directory whose state diverges always reports. A leader's snapshot can
+// still replace a history unnoticed.
 //
-// The leader may have truncated that part of its log, or the directory's last entries may just never
-// have been committed. The directory then reports if there is a reason for doubt:
+// Sometimes neither rule applies: the leader has truncated that part of its log, or the directory's last entries
+// may never have been committed. The directory then reports in these cases:
 //
-//   - It has lost a split brain, was stopped because of a stale copy, or an admin has used --force.
-//   - Its voters that no longer run in the cluster are a majority, and so could serve on their own. That
-//     holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of three.
+//   - The node lost a split brain, it was stopped because of a stale copy of a data directory, or an admin used
+//     --force.
+//   - A majority of the voters that the directory lists no longer run in the cluster, so they could have served
+//     on their own. That holds for a copy of n1 from the time when n1 was the only voter, but not for one
+//     follower of three.
 //
-// So a stale copy that never served may report too. Its terms and its voters cannot prove that it has nothing to
-// report: after a majority was rolled back, an intact follower can look just like such a copy, although only
-// that follower knows the keys that were issued before the rollback.
+// So a stale copy that never served may report too, because its terms and its voters cannot prove that it has
+// nothing to report. After a majority was rolled back, an intact follower can look just like such a copy, and
+// only that follower knows the keys that were issued before the rollback.
 //
-// For example, a caller takes 50,000 keys, an admin takes a snapshot of a follower's VM, and the caller returns
-// the keys. If the follower later rejoins from that snapshot and reports, the cluster can burn all 50,000. Such
-// a needless report suspends the redemptions of a key space only if an admin once had to repeat over 10,000.
+// Here is an example of a needless report. A caller takes 50,000 keys, an admin takes a snapshot of a follower's
+// VM, and the caller returns the keys. If the follower later rejoins from that snapshot and reports, the cluster
+// can burn all 50,000. Such a report makes the cluster suspend the redemption of voucher codes in only one rare
+// case: if an admin once had to repeat over 10,000 lost redemptions in the key space.
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

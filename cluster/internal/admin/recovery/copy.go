@@ -18,9 +18,9 @@ func (s *Stopped) DeclareCopy() (cluster string) {
 	return s.copy
 }
 
-// IsCopy reports whether the directory's original runs at the node's address, or did when the
-// node last started. With TLS, it can only see that the node there has a certificate for the
-// same id.
+// IsCopy reports whether this data directory is a copy of a running node's directory. That is so if the original
+// answers at the node's address now, or if the node found the original running at its last start. If the node at
+// that address requires TLS, IsCopy can only check that its certificate has the same node id.
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })

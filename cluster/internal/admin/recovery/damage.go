@@ -57,9 +57,9 @@ func (s *Stopped) KeepDamagedRows() {
 	}
 }
 
-// openOrExamine opens the state and the log. If they, the snapshots or the identity are
-// damaged, or the state and the log disagree, it prepares their repair. nameErr is why the
-// identity cannot be read, or nil.
+// openOrExamine opens the state and the log. If it finds damage, it prepares a repair and records that in
+// s.damage. The damage may be in the state, the log, the snapshots or the identity file, or the state and the log
+// may disagree. nameErr is the error from reading the identity file, or nil.
 func (s *Stopped) openOrExamine(nameErr error) error {
 	d := s.dir
 	problem := s.openIntact(nameErr)

@@ -8,12 +8,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// Each log entry has a hash of the leader's state, and a node whose own hash differs stops. So a
-// leader whose state goes wrong stops all intact nodes, and its entries stop them again at every
-// start. They would also stop each node that joins later and applies the log.
+// This file recovers a node that stops because its state differs from the leader's.
 //
-// The commands in those entries are intact, and were acknowledged. So the recovery of such a node
-// is a repair of its log: the node keeps its state and all entries, without their hashes.
+// Each log entry has a hash of the leader's state, and a node whose own hash differs stops. So if the leader's
+// state goes wrong, all intact nodes stop, and the same entries stop them again at every start. Those entries
+// would also stop each node that joins later and applies the log.
+//
+// The commands in the entries are intact, and were acknowledged. So the recovery only repairs the log: the node
+// keeps its state and all entries, but removes the hashes from the entries.
 
 // findDivergence returns the error with which the node would stop at one of the entries that it
 // has not applied yet, or nil. It changes nothing.
@@ -31,9 +33,11 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 	return d.plan.DropChecks()
 }
 
-// isOutvoted reports whether most voters have stopped because their states differ from the
-// leader's, while this node went on. The entry of a later term shows that the cluster has got
-// over that. A node that has diverged itself did not go on, even if it has heard of the others first.
+// isOutvoted reports whether this node's state is probably wrong: most voters stopped because their states
+// differed from the leader's, while this node kept running.
+//
+// The result is false if the log has an entry of a later term, which shows that the cluster has worked since. It
+// is also false if this node has diverged from the leader too, even if it heard of the other voters' stops first.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

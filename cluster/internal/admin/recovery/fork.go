@@ -15,20 +15,23 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A report should leave out the leases from before the fork of the two histories. The cluster knows
-// those, and would burn their keys when a caller returns them.
+// This file finds the fork: the point at which the history of a reporting node split from the cluster's history.
+// The node's report of issued keys should leave out the leases from before the fork. The cluster already knows
+// those leases. If they were reported, the cluster would burn their keys when a caller returns them.
 //
-// The index of a recovery does not tell where the fork is, because the lost nodes may have come back from
-// stale copies. So the node shows the cluster some of its leases. If the cluster has one of them, it has
-// applied the same log entry, and all earlier entries too.
+// The log index of a recovery does not tell where the fork is, because the lost nodes may have come back from
+// stale copies. So the node sends the cluster a sample of its leases. If the cluster has one of these leases, the
+// cluster has applied the same log entry, and all earlier entries too.
 //
-// That has a limit. While the replicated clock is ahead of the real time, it stands still, so two histories can
-// write equal leases. For example, a node and its stale copy both lease from position 1,000 in entry 20, at the
-// same frozen time. The report then leaves that lease out. Jumps (a random start for a leader's first lease)
+// This test can be wrong. While the replicated clock is ahead of the real time, it stands still, so two histories
+// can write equal leases. For example, a node and its stale copy both lease from position 1,000 in entry 20, at
+// the same frozen time. The report then leaves that lease out. Jumps (a random start for a leader's first lease)
 // make equal leases unlikely.
 //
-// A stale copy can also replay a stored answer with the keys of a shared lease, after the caller has returned
-// those keys to the cluster. So the report includes the shared leases that may have been replayed.
+// Some leases from before the fork must be reported anyway. For example, a caller takes keys with an idempotency
+// key before the fork, and later returns them to the cluster. A stale copy still has the stored answer, and hands
+// out the same keys again if the request is retried there. So the report includes the leases that may have been
+// replayed in this way.
 //
 // Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork, TestP1_ALoserReportsKeysFromBeforeTheRecovery and
 // TestP1_AnOldCopyReportsTheKeysThatItHasReplayed in test/cluster/membership.
@@ -54,10 +57,12 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
 }
 
-// findReplays returns a test for the shared leases whose keys the node may have handed out again after the fork.
+// findReplays returns a function that reports whether the node may have handed out a lease's keys again after the
+// fork, by replaying a stored answer to a retried request.
 //
-// Only a direct lease has a stored answer, and only for fsm.IdempotencyKept. Each replay of keys passes through the
-// log. So nothing was replayed in a key space if the log since the fork has no lease of it with an idempotency key.
+// Only a direct lease (a lease for a single request) has a stored answer, and the answer is kept only for
+// fsm.IdempotencyKept. Each replay also leaves a lease command with an idempotency key in the log. So if the log
+// since the fork has no such command for a key space, nothing was replayed in that key space.
 func (s *Stopped) findReplays(past commonPast) func(tier *pb.Keyspace, used *pb.Used) bool {
 	var newest *pb.Used // the fork is no earlier than this lease
 	for _, lease := range past {

@@ -13,17 +13,23 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Recover makes this node the only member of the cluster. It leads once it is started.
+// Recover makes this node the only member of the cluster. The node leads once it is started.
 //
-// Recover adds two entries to the log. The first is a configuration with only this node, which
-// lets it elect itself and commit all earlier entries. The second is a command that removes the
-// other nodes, and retires the keys that they may have issued in entries that this node does not
-// have. Unless the node is a copy, that command also suspends the small key spaces. A crash leaves both entries or none, and the next Open records the lineage if they are there.
-// An interrupted repair or copy must be repeated.
+// Recover adds two entries to the log:
 //
-// Recover also repairs the Damage that Survivor reports. If the node is the only member and has
-// lost no entry, it does nothing else, unless there is a floor. With a floor, the node wins
-// against every node that it leaves behind.
+//   - A raft configuration with only this node. It lets the node elect itself and commit all earlier entries.
+//   - A command that removes the other nodes, and burns the keys that they may have issued in entries that this
+//     node lacks. Burned keys are never issued. Unless DeclareCopy was called, the command also suspends the
+//     small key spaces (under ten billion keys), which then issue no keys until an admin resumes them.
+//
+// A crash leaves both entries or none. If both are there, the next Open records the recovery in the identity
+// file. If a repair of damage or the recovery of a copy is interrupted, it must be repeated.
+//
+// floors may give a floor for each key space: a position below which all unused keys are burned. If a floor is
+// given, this node wins a later split brain against every node that the recovery leaves behind.
+//
+// Recover also repairs the Damage that Survivor reports. If the node is the only member, has lost no entry, and
+// gets no floor, that repair is all that Recover does.
 func (s *Stopped) Recover(floors fsm.Floors) error {
 	self, lost := s.splitMembers()
 	if err := s.checkRecovery(self, floors); err != nil {

@@ -10,9 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// RequestRejoin marks the directory of a stopped node, so that its next start calls Rejoin. It
-// returns the node's id. It asks no other node, because only the start has the node's addresses
-// and certificates. With force, the node rejoins even members that were rolled back.
+// RequestRejoin marks the data directory of a stopped node, so that the node calls Rejoin at its next start. It
+// returns the node's id. With force, the node rejoins even if the other members were rolled back.
+//
+// RequestRejoin contacts no other node, because the addresses and certificates for that are only known when the
+// node starts.
 func RequestRejoin(dir datadir.Config, force bool) (node string, err error) {
 	name, err := identity.Read(dir.Files, dir.Path)
 	if errors.Is(err, fs.ErrNotExist) {

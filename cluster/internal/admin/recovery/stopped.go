@@ -39,9 +39,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Stopped is the data directory of a node that is not running. With it, one node can continue
-// alone after a majority of the nodes was lost for good, or after its own log was. Package
-// cluster has an alias for it, so every exported method is public API.
+// Stopped is the opened data directory of a node that is not running. Use it to let that node continue alone,
+// after a majority of the nodes was lost for good, or after the node's own log was lost. Package cluster has an
+// alias for Stopped, so every exported method is public API.
 type Stopped struct {
 	dir      *datadir.Dir
 	node     string // its id

@@ -26,13 +26,16 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// If tokens are required and there is no valid admin token, at first or because all have
-// expired, the leader creates one, unless the operator has supplied one: see supplied.go. Any
-// node also creates one if its data directory contains a file
-// admin.token.request: an operator who can write there may have an admin token. Only the data
-// directory of that node contains the token's text. The node writes it before it proposes the
-// token, to a file whose name says that the token may not exist yet, and renames the file once
-// the state has the token:
+// This file creates admin tokens, in two cases:
+//
+//   - Tokens are required, but no admin token is valid, because the cluster is new or all have expired. The
+//     leader then creates one, unless the operator has supplied one (supplied.go).
+//   - A node's data directory contains a file admin.token.request. That node then creates one, because an
+//     operator who can write to the directory is entitled to an admin token.
+//
+// The token's text is stored only in the data directory of the node that creates it. The node writes the text to
+// admin.token.new, proposes the token, and renames the file to admin.token once the state has the token. If the
+// node is killed on the way:
 //
 //	killed                             when the node starts again
 //	before admin.token.new is synced   the file contains no token; the next leader creates one
@@ -41,14 +44,14 @@ import (
 //	after the command is in the log    the file is renamed, and the token is shown
 //	after the rename                   the token is in the file; it may not have been shown
 //
-// The token in admin.token is never proposed again: it may have been revoked.
+// The token in admin.token is never proposed again, because it may have been revoked.
 //
-// The operator withdraws a request by removing its file, and then looks for admin.token.new. The
-// node writes that file first, and looks for the request before it proposes the token. So if the
-// operator finds neither that file nor a new admin.token, the request creates no token.
+// To withdraw a request, the operator removes admin.token.request, and then looks for admin.token.new. The node
+// works in the opposite order: it writes admin.token.new, and then checks that the request is still there before
+// it proposes the token. So if the operator finds neither admin.token.new nor a new admin.token, the request
+// creates no token.
 //
-// If the cluster has no room for the token, the node writes that to admin.token.refusal, where the
-// operator sees it.
+// If the cluster has reached its limit of tokens, the node explains that in the file admin.token.refusal.
 const (
 	adminTokenFile   = "admin.token"
 	pendingTokenFile = adminTokenFile + ".new"
@@ -166,9 +169,12 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	return a.show(path, text)
 }
 
-// acceptRequest writes a pending token for a request, and returns it. It returns "" if the request
-// was withdrawn. It waits for a leader first, because the outcome of the request is unknown from
-// then on: a write without a leader would wait for the next one.
+// acceptRequest generates a token for the operator's request, writes it to the file pending, and returns it. It
+// returns "" if the operator has withdrawn the request.
+//
+// acceptRequest waits for a leader first, so that the operator can still withdraw the request while there is
+// none. Once the file exists, the outcome is unknown to the operator: the write of the token would wait for the
+// next leader, and might still succeed.
 func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
 	if err := a.catchUp(ctx); err != nil {
 		return "", err
@@ -188,9 +194,9 @@ func createAdminToken(text string) *pb.Command {
 	return Create(text, &pb.CreateToken{Role: pb.Role_ADMIN, Name: adminTokenName})
 }
 
-// createRequested creates an admin token. If the cluster has fsm.MaxTokens, it makes room by
-// revoking the token that the request file names, because the operator has no admin token with
-// which to do that.
+// createRequested creates the admin token that the operator has requested. If the cluster already has
+// fsm.MaxTokens tokens, the operator cannot revoke one to make room, for lack of an admin token. So the operator
+// can name a token in the request file, and createRequested revokes that token first.
 func (a Admin) createRequested(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()

@@ -58,9 +58,11 @@ func (c *Checker) AuthenticateChange(ctx context.Context, token string) (fsm.Bea
 	return c.Authenticate(ctx, token)
 }
 
-// Required reports whether requests need a token. After a start, the node's state may predate
-// the cluster's decision, so the node catches up first. Once is enough: the cluster cannot
-// start to require tokens while this member does not.
+// Required reports whether requests need a token. Set change if the request changes something.
+//
+// The cluster may have begun to require tokens while this node was down, so the node catches up after its start.
+// For a read, it normally waits only briefly (awaitRecent). Catching up once is enough, because the cluster
+// cannot begin to require tokens while this member runs without requiring them.
 func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if c.KnownRequired() {
 		return true, nil
@@ -80,9 +82,9 @@ func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	return c.Machine.TokensRequired(), err
 }
 
-// awaitRecent waits until this node's state is recent enough to authorize reads. It waits only
-// briefly, except on a new node, which replays the log from the beginning and so sees tokens
-// that were revoked long ago.
+// awaitRecent waits until this node's state is recent enough to authorize reads. Normally it waits only briefly.
+// But a new node must catch up completely: it replays the log from the beginning, and would meanwhile accept
+// tokens that were revoked long ago.
 func (c *Checker) awaitRecent(ctx context.Context) error {
 	if c.IsNew && !c.Progress.EverCaughtUp() {
 		return c.Reads.CatchUpAfterStart(ctx)
