@@ -256,9 +256,12 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (t
 	return term, false
 }
 
-// agreeing collects up to waiting answers, and returns the voters that find the leader gone.
-// Once they are a majority, it still waits briefly for the rest: two nodes with different sets
-// of answers might both go first.
+// agreeing reads the voters' answers, and returns the voters that find the leader gone. waiting is the number of
+// answers to expect.
+//
+// Once a majority agrees, agreeing still waits for the remaining answers, for the duration stragglers. The
+// answers decide which voter campaigns first, so two nodes with different sets of answers might both go first,
+// and split the vote.
 func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {
@@ -329,9 +332,9 @@ func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.Gone
 	return d.verdict(leader, gone), nil
 }
 
-// isReplacing reports whether this node has found the leader gone, and the election has begun.
-// Its verdict must not change, or a voter that asks late would leave it out of the ranking and
-// go first too.
+// isReplacing reports whether this node has recently found the given leader gone, and the election of a successor
+// has begun. The node must then keep answering that the leader is gone. Otherwise a voter that asks late would
+// leave this node out of the order of candidates, and would campaign at the same time.
 func (d *Detector) isReplacing(leader forward.Ref) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

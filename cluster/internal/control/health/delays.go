@@ -109,9 +109,9 @@ var (
 	_ raft.WithClose   = watchedTransport{}
 )
 
-// AppendEntries ignores heartbeats that fail, because the transport logs those that keep failing.
-// It also ignores those that have opened a connection, as after each restart or transfer: that takes
-// several round trips.
+// AppendEntries passes the request on, and reports a heartbeat whose answer came late. It does not report a
+// heartbeat that failed, because the transport logs repeated failures. Nor does it report a heartbeat that had to
+// open a connection, as after a restart or a leadership transfer, because connecting takes several round trips.
 func (t watchedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if !raftnet.IsHeartbeat(r) {
 		return t.Transport.AppendEntries(id, target, r, resp)

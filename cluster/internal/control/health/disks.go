@@ -65,14 +65,14 @@ type DisksConfig struct {
 
 // Disks decides what the leader does while disks are full.
 //
-//   - A leader whose disk is full transfers leadership to a voter with free space, as long as
-//     such voters are a majority.
-//   - Without such a majority it remains the leader and immediately refuses commands
-//     (ErrDiskFull). They were never proposed, so they certainly had no effect. Reads still
-//     work.
+//   - If the leader's disk is full and a majority of the voters has free space, the leader transfers leadership
+//     to one of those voters.
+//   - Without such a majority, the leader keeps leading, and refuses commands at once with ErrDiskFull. The
+//     commands were never proposed, so they certainly had no effect. Reads still work.
 //   - A node whose disk is full, or whose log accepts no writes, leaves elections to the others.
-//   - A disk is completely full when its reserve runs low too. Then the log rejects commands from
-//     any leader, so that votes, flushes and compactions still have space (disk.Guard.Admit).
+//   - A full disk still has a reserve of free space. If that reserve runs low too, the disk is completely full.
+//     The node's log then rejects commands from any leader, so that votes, flushes and compactions still have
+//     space (disk.Guard.Admit).
 //
 // All of this ends automatically when there is free space again.
 type Disks struct {
@@ -91,9 +91,10 @@ func (d *Disks) Refusal() error {
 	return nil
 }
 
-// CheckSpace returns an error if this node's log cannot store an entry. That is ErrNotLeader
-// until it is known who else can lead, because a failed write would make raft give up
-// leadership.
+// CheckSpace returns an error if this node's disk is completely full, so that its log cannot store an entry. The
+// leader must check before it writes, because a failed write would make raft give up leadership. The error is
+// ErrDiskFull once the leader knows that no majority of the voters has space. Otherwise it is ErrNotLeader, so
+// that the caller retries, because another node may take over.
 func (d *Disks) CheckSpace() error {
 	if _, completelyFull := d.cfg.Disk.Fullness(); completelyFull {
 		return cmp.Or(d.Refusal(), failure.ErrNotLeader)

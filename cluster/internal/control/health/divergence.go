@@ -30,11 +30,14 @@ type DivergenceConfig struct {
 	Log     hclog.Logger
 }
 
-// Divergence lets the other members report a node whose state differs from the leader's. That
-// node exits long before the next scrape of its own metrics, so it tells them first. If most
-// voters do so, the node that is left is the damaged one. It records that for package recovery.
+// Divergence makes it visible that a member has stopped because its state differs from the leader's. Such a
+// member exits long before the next scrape of its own metrics. So it first tells the other members, and they
+// report it in their metrics.
 //
-// It is a prometheus.Collector, and safe for concurrent use.
+// If most voters stop like that, the node that keeps running is the one with the damaged state. That node records
+// the fact for package recovery.
+//
+// Divergence is a prometheus.Collector, and safe for concurrent use.
 type Divergence struct {
 	cfg DivergenceConfig
 

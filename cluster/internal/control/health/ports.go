@@ -24,16 +24,16 @@ const (
 	closedAfter  = 4 // failed dials in a row; a lost packet, or a pause of this process, costs only one
 )
 
-// Ports finds the members whose cluster port is closed: they answer over an existing connection, but new ones
-// fail. A stateful firewall does that. The cluster then works until a node restarts, so a closed port is only
-// reported. It has no effect on readiness, requests or leadership.
+// Ports finds the members whose cluster port is closed: they answer over an existing connection, but new
+// connections to them fail. A stateful firewall can cause that. The cluster still works until a node restarts, so
+// Ports only reports a closed port. The report has no effect on readiness, requests or leadership.
 //
-// Every 2 s, a node opens a new TCP connection to each member that answers it. The port counts as closed after four
-// failures in a row, which takes up to 10 s, and as open again after one success. The status of the cluster then
-// shows the member as unhealthy, unless only read replicas cannot connect to it.
+// Every 2 s, a node opens a new TCP connection to each member that answers its calls. The port counts as closed
+// after four failures in a row, which takes up to 10 s, and as open again after one success. While the port is
+// closed, the cluster's status shows the member as unhealthy, unless only read replicas fail to connect.
 //
-// The probes of package lifecycle cannot tell: an idle cluster sends none, and their handshake also
-// fails if the member is only busy.
+// The probes of package lifecycle cannot detect a closed port. An idle cluster sends no such probes, and their
+// handshake also fails if the member is only busy.
 type Ports struct {
 	Self   raft.ServerID
 	Peers  *peers.Poller

@@ -11,9 +11,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 )
 
-// A node is unhealthy from a failed write to its log until the next one succeeds. That is usually the leader's
-// retry of the same entries. But nothing is retried if a snapshot has replaced those entries, or if the write
-// was a compaction. In an idle cluster, the node would stay unhealthy although its disk works again.
+// This file lets a node show that its log works again. After a failed write to its log, a node is unhealthy until
+// a later write succeeds. Usually that happens soon, because the leader sends the same entries again. But nothing
+// is retried if a snapshot has replaced those entries, or if the failed write was a compaction. In an idle
+// cluster, the node would then stay unhealthy although its disk works. So the leader appends an entry for the
+// node to write.
 
 // retestInterval is how often the leader looks for such nodes.
 const retestInterval = 5 * time.Second
@@ -34,9 +36,10 @@ func RetestLogs(ctx context.Context, poller *peers.Poller, r *raft.Raft, futures
 // waitingPolls counts, for each faulty member, the polls at which that member needed an entry.
 type waitingPolls map[raft.ServerID]uint
 
-// isRetestDue records a poll, and reports whether to append a barrier. A member gets one at its 1st, 2nd, 4th,
-// 8th poll, and so on. A lasting fault would otherwise fill an idle log with barriers, and each linearizable
-// read must search past all of them.
+// isRetestDue records the result of one poll of the members, and reports whether the leader should append a
+// barrier to test a member's log. It backs off exponentially: a barrier is due at the 1st, 2nd, 4th, 8th poll
+// that finds the member in need of an entry, and so on. Otherwise a lasting fault would fill an idle log with
+// barriers, and each linearizable read would have to search past all of them.
 func (w *waitingPolls) isRetestDue(members []peers.Member, last uint64) bool {
 	next := waitingPolls{}
 	isDue := false

@@ -65,9 +65,12 @@ func (m *Monitor) CommitStall() time.Duration {
 	return 0
 }
 
-// watchStart notices that the node has started while its cluster has no majority. It may be the
-// last one that redirects. A node that is only misconfigured must not pass, or a rolling update
-// would go on to the next one.
+// watchStart sets m.stranded if this node has found no majority for a while since its start. The node then no
+// longer counts as starting, and serves redirects from the state on its disk, because it may be the last node
+// that can.
+//
+// A node does not count as stranded if the cluster may be working without it, for example because its own
+// settings are wrong. Otherwise that node would look ready, and a rolling update would go on to the next node.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	// Such a node cannot redirect, with or without a majority.
 	if why := m.whyUnmigrated(); why != "" {

@@ -6,11 +6,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// addressBook knows where members are that raft's configuration has elsewhere. Changing the
-// configuration needs a leader, and electing one may need these addresses.
+// addressBook has the actual addresses of members that have moved, while raft's configuration still has their old
+// addresses. Only a leader can update the configuration, and the nodes may need the new addresses to elect one.
 //
-// What a peer says is only a hint where to probe. A move counts once a probe has missed the member
-// at its configured address, and has found it at the other one.
+// An address that a peer reports is only a hint where to probe. The member counts as moved once a probe has
+// failed to find it at its configured address, and has found it at the new address.
 type addressBook struct {
 	mu sync.Mutex
 

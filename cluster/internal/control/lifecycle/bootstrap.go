@@ -16,14 +16,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A node that lost its data directory looks like a new node, and starts with the settings that it has always
-// had. It must not bootstrap a second cluster. So only the first initial node, by id, bootstraps, and only if
-// all others are new and have the same list, and no existing cluster has dialed it for one heartbeat timeout.
-// The others wait for the first leader.
+// This file decides whether an empty node bootstraps a new cluster. A node that lost its data directory looks
+// like a new node, and still has its original settings, but it must not bootstrap a second cluster. So a node
+// bootstraps only if all of this holds:
 //
-// If the cluster exists, an initial node joins it, even with another list, because the members keep theirs
-// until they restart. If the node was a member, the members refuse it until an admin has removed or replaced
-// that member.
+//   - It has the lowest id of the initial nodes. The other initial nodes wait for the first leader.
+//   - All other initial nodes are new, and have the same list of initial nodes.
+//   - It has waited for one heartbeat timeout, and no existing cluster has dialed it.
+//
+// If the cluster exists, an initial node joins it. That holds even if the node's list of initial nodes differs,
+// because the members keep their old lists until they restart. If the node was a member before, the members
+// refuse it until an admin has removed or replaced that member.
 
 // stepNew bootstraps the cluster, or finds that it exists. It returns an error if the settings rule
 // out both.
@@ -159,9 +162,9 @@ func (l *Loop) isExpected(self identity.Hello, h identity.Handshake) bool {
 	return isEmptyInitial && isDialedAsMember && fitsList
 }
 
-// hasBootstrappedAgain reports whether another cluster has dialed this node as a member after it
-// has bootstrapped one by itself. It has then started without its data, and before anybody could
-// reach it.
+// hasBootstrappedAgain reports whether this node has bootstrapped a single-node cluster by mistake. The handshake
+// h proves that if a node of another cluster dialed this node as one of its own members. This node must then have
+// started without its data, and bootstrapped before its real cluster could reach it.
 func (l *Loop) hasBootstrappedAgain(self identity.Hello, f Facts, h identity.Handshake) bool {
 	hasBootstrappedAlone := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
 

@@ -6,13 +6,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// A stale copy of a data directory must not vote, and the loser of a split brain must not serve. Only its
-// peers can tell a node that it is stale or has lost. So a node stays out of raft until it has probed its
-// peers.
+// This file keeps a starting node out of raft until it has probed its peers. A node that runs on a stale copy of
+// its data directory must not vote, and the loser of a split brain must not serve. But only its peers can tell
+// the node that it is stale or has lost.
 
-// allowRaftIfProbed lets the node take part in raft once everybody who could object has been
-// probed. It waits no longer for silent nodes than raft would, unless the node is about to lead
-// alone after a recovery.
+// allowRaftIfProbed lets the node take part in raft once it has probed all peers that could refuse it. If a peer
+// does not answer, the node normally waits no longer than raft itself would. The exception is a node that is
+// about to lead alone for the first time after a recovery: it waits until all its probes have finished.
 func (l *Loop) allowRaftIfProbed() {
 	if isClosed(l.raftAllowed) {
 		return

@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// An empty node neither joins nor founds a cluster with a node whose release is too old. It exits before it
-// has asked for anything, so the old cluster gains no member that would never run. Once a node is a member,
+// An empty node neither joins nor founds a cluster with a peer whose release is too old. The node exits before it
+// asks to join, so the old cluster does not gain a member that could never run. Once a node is a member,
 // membership.Upgrader watches for such releases.
 
 // checkRelease returns an error unless a peer that has passed the handshake runs a supported release. It asks

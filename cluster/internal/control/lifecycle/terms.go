@@ -5,10 +5,12 @@ import (
 	"strings"
 )
 
-// waitsForInit ends the terms of a node whose new cluster waits for an admin.
+// waitsForInit is appended to a node's list of initial nodes if the new cluster is to issue no keys until an
+// admin initializes it; see FoundingTerms.
 //
-// 0.13.0 would issue keys at once if it led first, so it must not found a cluster with such a node. That is why
-// the mark is part of the list: 0.13.0 compares only the lists, and prints both if they differ.
+// Such a node must not found a cluster with a node of release 0.13.0, which would issue keys at once if it led
+// first. The suffix prevents that: 0.13.0 compares only the lists, refuses if they differ, and prints both, so
+// the admin sees this text.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"
 
 // FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.

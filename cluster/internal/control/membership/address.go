@@ -69,9 +69,9 @@ func (m *Manager) checkReplaced(ctx context.Context, r *clusterpb.JoinRequest, a
 	return nil
 }
 
-// checkAddress returns an error if the address belongs to another member, because raft would
-// reject the node after it was recorded. It returns the node's current address, or "" if it is
-// not a member.
+// checkAddress returns an error if the address in a join request belongs to another member. Raft would reject
+// that address too, but only after the node had been recorded in the table of nodes. The result at is the joining
+// node's current address in raft's configuration, or "" if the node is not a member.
 func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) {
 	servers, err := m.cfg.Peers.Servers(peers.All)
 	if err != nil {
@@ -89,9 +89,11 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 	return at, nil
 }
 
-// vacate frees the address to which a member moves, if the member that has it is known to be
-// elsewhere. Raft allows no address twice, so members that have swapped theirs would otherwise
-// wait for each other.
+// vacate frees the address to which a member wants to move, if raft's configuration still gives that address to
+// another member that is known to have left it. The other member gets a placeholder as its address.
+//
+// Raft allows no address twice. So if n1 and n2 have swapped addresses, each would otherwise wait forever for the
+// other to move first.
 func (m *Manager) vacate(ctx context.Context, r *clusterpb.JoinRequest) error {
 	return m.changeAlone(ctx, func() (func(uint64) error, error) {
 		servers, err := m.cfg.Peers.Servers(peers.All)

@@ -18,10 +18,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// A node acknowledges a write only after it has applied it, and a removed node receives no more
-// entries. Its requests in flight would never finish. So the leader first asks the member to
-// drain its requests, and removes it when it is done. The member answers every few seconds even if
-// it is not done, so that the leader can wait long for a busy member, but not for a dead one.
+// This file lets a member finish its requests before it is removed. A node acknowledges a write only after it has
+// applied that write, and a removed node receives no more log entries. So the node's requests in flight would
+// never finish. The leader therefore first asks the member to drain its requests, and removes the member
+// afterwards. The member answers every few seconds even while it is still draining, so that the leader can wait
+// long for a busy member, but not for a dead one.
 const (
 	// leaveTimeout is how long the leader waits for a member that is silent, or refuses.
 	leaveTimeout = 3 * time.Second

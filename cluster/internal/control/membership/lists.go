@@ -15,13 +15,15 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// Up to release 0.11.0, a snapshot could take a node back to an outdated member list, which then entered the
-// node's own snapshots. Such a node looks healthy, but may take a minority for a majority. So the leader
-// compares the lists, before its first membership change and then every five seconds. In addition, no node
-// installs a snapshot whose list is older than a list that it knows to be committed.
+// This file finds and corrects nodes that have a wrong member list (raft configuration). Up to release 0.11.0,
+// installing a snapshot could take a node back to an outdated list, which then entered the node's own snapshots.
+// Such a node looks healthy, but may mistake a minority for a majority. So the leader compares the members' lists
+// with its own, before its first membership change and every five seconds. In addition, no node installs a
+// snapshot whose list is older than a list that the node knows to be committed.
 //
-// A new entry with the same list cures any follower, because raft adopts every list that it stores. A
-// leader with a wrong list must not write that entry. It stops instead, and its successor cures it.
+// To correct a follower, the leader writes its own list to the log again, because raft adopts every list that it
+// stores. If the leader's own list is the wrong one, the leader must not write it. That leader stops instead, and
+// the next leader corrects its list.
 
 // listTick is how often the leader compares the member lists.
 const listTick = 5 * time.Second

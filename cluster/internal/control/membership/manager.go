@@ -98,9 +98,11 @@ func New(ctx context.Context, cfg Config) *Manager {
 	return &Manager{cfg: cfg, ctx: ctx, changing: ctxlock.New()}
 }
 
-// changeAlone makes the change that check returns; nil means none. Once begun, the change
-// continues even if ctx ends, and no other one begins until raft has answered. Raft would not
-// accept it anyway.
+// changeAlone makes one membership change at a time. While no other change is in progress, it calls check, and
+// then runs the change that check returns. If check returns nil, there is nothing to do.
+//
+// Once the change has begun, it continues even if ctx ends. The next change has to wait until raft has answered,
+// because raft would not accept a second change anyway.
 func (m *Manager) changeAlone(ctx context.Context, check func() (change func(term uint64) error, err error)) error {
 	if m.changing.Lock(ctx) != nil {
 		return fmt.Errorf("%w: another change of the members is under way", failure.ErrBusy)

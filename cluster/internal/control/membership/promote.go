@@ -29,12 +29,12 @@ type applicant struct {
 	good int    // number of successful checks in a row
 }
 
-// Promote gives non-voters a vote once they have caught up and are stable. It judges each
-// answer as it arrives: a busy leader would soon be more than promoteLag ahead of one that had
-// to wait for slower members.
+// Promote turns non-voters into voters once they have caught up and stay healthy. It checks each node's status as
+// soon as that node answers. If it waited for slower members first, a busy leader would meanwhile get more than
+// promoteLag ahead, and the node would seem to lag.
 //
-// A node with a wrong clock gets no vote until its clock is corrected. While a voter is down,
-// however, the node may find out that its clock is wrong only after its promotion.
+// A node with a wrong clock is not promoted until its clock is corrected. While a voter is down, however, the
+// node may find out that its clock is wrong only after its promotion.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
 	for range pace.Ticks(ctx, promoteTick) {

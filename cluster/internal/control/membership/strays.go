@@ -12,10 +12,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A join and a removal each take two log entries: one for raft's configuration, and one for the
-// table of nodes. If only the first is committed, the table lists a node that raft does not. If
-// that node has no log, it can still ask to join. Otherwise it is a stray: it takes itself for
-// a member, and would wait for a leader forever.
+// This file removes strays: nodes whose join or removal stopped halfway. A join and a removal each take two log
+// entries: one for raft's configuration, and one for the table of nodes. If only one of the two is committed, the
+// table lists a node that raft does not. If that node has no log, it can still ask to join. But if it has a log,
+// it is a stray: it believes that it is a member, and would wait for a leader forever.
 
 // A stray is removed after strayChecks checks in a row. Until then, a retry of the request may
 // finish the change.

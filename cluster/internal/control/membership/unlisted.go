@@ -12,9 +12,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Releases up to 0.11.0 form a cluster without the row of a founder that does not answer, and leave it to
-// that node to register. A founder that cannot dial never registers, although it votes. Any data directory,
-// even an empty one, would then be accepted as that founder.
+// This file adds missing members to the table of nodes. If an initial node does not answer, releases up to 0.11.0
+// form the cluster without a row for that node, and expect the node to register itself later. A node that cannot
+// open connections never registers, although it votes. Without the row, the cluster does not know the node's disk
+// id, and would accept any data directory as that node, even an empty one.
 
 // unlistedTick is how often the leader looks for members without a row.
 const unlistedTick = time.Second

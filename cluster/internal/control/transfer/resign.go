@@ -15,10 +15,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// A sick leader keeps sending heartbeats, so nobody replaces it. It cannot use raft's transfer
-// either: that needs its log and raft's main loop, which may be what hangs. So it stops its
-// heartbeats, and asks a voter to start an election. Like any deposed leader, it then returns
-// its keys through the new one.
+// This file makes a sick leader resign, for example if its disk hangs. Such a leader keeps sending heartbeats, so
+// the followers never start an election. It cannot use raft's leadership transfer either, because that needs the
+// log and raft's main loop, which may be what hangs. So the leader stops its heartbeats, and asks a voter to
+// start an election. Like any deposed leader, it then returns its buffered keys through the new leader.
 //
 // With the default timeouts, a fault of a running leader pauses writes for this long:
 //
@@ -184,10 +184,10 @@ func slowestWrite(voters []peers.Member) time.Duration {
 	return slowest
 }
 
-// canReplace reports whether another leader would do better than a stuck one. That takes
-// healthy voters that have applied as much as the leader, and form a majority with it. If the
-// majority needs a voter that lags, each election would only restart the snapshot for that
-// voter.
+// canReplace reports whether electing another leader would help a cluster whose leader is stuck. It counts the
+// healthy voters that have applied as many entries as the leader. There must be at least one, and together with
+// the leader they must be a majority. Otherwise the next leader would also depend on a voter that lags, and each
+// election would only restart the transfer of a snapshot to that voter.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {

@@ -14,9 +14,9 @@ const (
 	leaderStopTimeout = 4 * time.Second
 )
 
-// AwaitLeaderStop is for a follower that closes. The leader needs a majority to return its
-// buffered keys, even when all nodes are stopped at once. So the follower checks briefly
-// whether the leader is stopping too, and if so, waits for it.
+// AwaitLeaderStop delays the shutdown of a follower while the leader is stopping too. The leader needs a majority
+// to return its buffered keys, even when all nodes are stopped at once. So the follower briefly polls the
+// leader's status, and if the leader is stopping, waits until the leader has finished.
 func (m *Mover) AwaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()

@@ -16,9 +16,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a
-// voter whose replication is backing off fails, and the next one can leave raft stuck (see
-// leadership.StuckAfter). So the leader probes the voters first.
+// This file chooses the voter that takes over in a leadership transfer. Raft on its own would choose the voter
+// with the longest log, even if that voter is unreachable. A transfer fails if raft is backing off from
+// replicating to the target, and a second transfer can then leave raft stuck (see leadership.StuckAfter). So the
+// leader probes the voters first.
 
 // occasion is why leadership moves. It decides who may lead if no voter is healthy.
 type occasion int
@@ -148,9 +149,9 @@ func better(a, b *candidate) *candidate {
 	return a
 }
 
-// transferAgain is the wait after a failed transfer before the next one to the same node. Raft
-// must have tried to replicate to that node by then, which its backoff delays by up to 10.24 s.
-// Otherwise the flag "transfer in progress" could stay set (see leadership.StuckAfter).
+// transferAgain is how long the leader waits after a failed transfer before it tries the same node again. The
+// wait must include raft's next attempt to replicate to that node, which raft's backoff delays by up to 10.24 s.
+// An earlier transfer could leave raft's flag "transfer in progress" set (see leadership.StuckAfter).
 const transferAgain = raftnet.Timeout + 11*time.Second
 
 // checkLastTransfer returns an error if a transfer to the node has failed within transferAgain.

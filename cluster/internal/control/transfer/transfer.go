@@ -112,10 +112,12 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 	}
 }
 
-// transfer returns the buffered keys and transfers leadership, unless the caller has given up
-// by then. Even if raft reports a failure, it may have told the other node to start an
-// election. Only an entry that this node commits afterwards in the same term shows that it
-// still leads.
+// transfer returns the buffered keys, and then transfers leadership to the given voter. It skips the second step
+// if the caller has given up in the meantime.
+//
+// Even if raft reports a failure, raft may already have told the other voter to start an election. So transfer
+// reports that leadership stays here only after this node has committed another entry in the same term. Otherwise
+// the outcome is unknown.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	slow, err := m.returnKeys(ctx, term)
 	if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
@@ -146,9 +148,12 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 	return fmt.Errorf("%w: leadership stays with %s: %v", failure.ErrRefused, m.cfg.Node, err)
 }
 
-// returnKeys returns the buffered keys of the term, unless the disk is so slow that the node
-// should resign instead. From then on, the node issues no keys until Resume or a new term. One
-// slow write suffices here, since leadership moves anyway.
+// returnKeys gives the term's buffered keys back to the cluster, with a log entry. From this call on, the node
+// issues no keys until Issuer.Resume is called or a new term begins.
+//
+// If this node's disk is much slower than the other voters' disks, returnKeys gives up and reports slow, and the
+// caller should resign instead. A single slow write is enough evidence here, because leadership is about to move
+// anyway.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
 	waiting, hurry := context.WithCancelCause(ctx)
 	defer hurry(nil)
@@ -202,9 +207,9 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	return err
 }
 
-// awaitSuccessor waits briefly for the end of the election; raft's transfer ends at its start.
-// If this node exited in between, the followers would find their leader dead, and start a
-// second election.
+// awaitSuccessor waits until this node knows the new leader, for at most one heartbeat timeout. Raft's transfer
+// already returns when the election begins. If this node exited before the election ended, the followers would
+// find their leader dead, and start a second election.
 func (m *Mover) awaitSuccessor(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
 	defer cancel()

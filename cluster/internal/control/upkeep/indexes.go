@@ -31,9 +31,9 @@ func IndexCommand(index uint32) *pb.Command {
 	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
 }
 
-// BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that
-// requests have started, under this leader or an earlier one. Then it drops those that an upgrade
-// has replaced.
+// BuildIndexes builds the state's incomplete indexes. An index is incomplete if an upgrade or a restore left it
+// missing, or if a request started its build, under this leader or an earlier one. Afterwards, BuildIndexes drops
+// the indexes that an upgrade has replaced.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)
 }
@@ -88,9 +88,12 @@ func nextSteps(steps int, took time.Duration) int {
 	return max(min(fit, 2*steps, maxSteps), 1)
 }
 
-// awaitMembers pauses if a member has not applied a log index. Raft commits what the members
-// have stored, so a slower one would fall behind for the whole build, and stop being ready. The
-// limit keeps one sick member from stopping it.
+// awaitMembers slows down the build of an index for members that lag: if a member has not applied the given log
+// index, it sleeps for limit.
+//
+// Raft commits an entry once it is stored, and does not wait until the members have applied it. So without the
+// pause, a slow member would fall further behind during the whole build, and stop being ready. The pause is
+// limited, so that one sick member cannot stop the build.
 func (t *Tasks) awaitMembers(ctx context.Context, index uint64, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

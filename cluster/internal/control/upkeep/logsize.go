@@ -24,9 +24,10 @@ const (
 	logSizeInterval = 2 * time.Second
 )
 
-// A node that misses more than the log holds needs the whole state, which takes minutes
-// with 50 million links. A restart must not cost that, so the log grows with the links. It has a
-// limit, because a node reads all of it at each start.
+// These constants let the retained raft log grow with the number of links. A node that has missed more entries
+// than the log holds needs a copy of the whole state, which takes minutes with 50 million links. A mere restart
+// must not cause that, so a larger state keeps a longer log. The size is capped, because a node reads its whole
+// log at each start.
 const (
 	logBytesPerLink = 16
 	maxLogBytes     = 1 << 30
@@ -35,9 +36,9 @@ const (
 
 // LogTuner decides how many entries stay in raft's log after a snapshot.
 //
-// Raft counts its log in entries, but an entry holds one command or a thousand. So the limit
-// follows their size: many small ones, so that a follower that was away for minutes still
-// catches up from the log, or few large ones, so that the log stays small.
+// Raft limits its log by the number of entries, but an entry may hold one command or a thousand. So LogTuner
+// adapts the limit to the size of the entries. If they are small, it keeps many, so that a follower that was away
+// for minutes can still catch up from the log. If they are large, it keeps few, so that the log stays small.
 type LogTuner struct {
 	Raft    reloader
 	State   func() (*pb.ClusterState, error)
@@ -54,9 +55,9 @@ type reloader interface {
 	ReloadConfig(raft.ReloadableConfig) error
 }
 
-// Start takes over the log that the node has on its disk, or else the first snapshot would cut a
-// long one down to InitialLogLimit. The size of a short one says little about its entries, because
-// its files are partly unused.
+// Start sets the first limits from the log that is already on disk, given its number of entries and its size.
+// Otherwise the first snapshot would cut a long log down to InitialLogLimit. Start ignores a short log: its files
+// are partly unused, so their size says little about the size of the entries.
 func (t *LogTuner) Start(entries, bytes uint64) {
 	t.growth = logGrowth{{}}
 	if bytes > raftnet.MinRetained {
@@ -114,9 +115,10 @@ func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, sn
 	}
 }
 
-// DropSurplusLog takes a snapshot once the log that was retained for another node can be deleted.
-// That may be gigabytes. Raft would wait for thousands of further entries, which do not come if an
-// import has ended or the disk is full.
+// DropSurplusLog frees the log entries that were retained for another node, once that node no longer needs them.
+// They may take gigabytes. Raft deletes entries only after a snapshot, so DropSurplusLog takes one. Raft's own
+// next snapshot would wait for thousands of further entries, which may never come if an import has ended or the
+// disk is full.
 func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func() bool, snapshot func() error) {
 	isDue := false
 	for range pace.Ticks(ctx, interval) {
@@ -126,9 +128,9 @@ func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func
 	}
 }
 
-// logGrowth holds samples of how much the log has grown, oldest first. The size of the
-// newest entries alone would not do: a few small ones after an import or a restore would keep
-// gigabytes in the log.
+// logGrowth holds samples of the log's total entries and bytes, oldest first. LogTuner estimates from them how
+// large the last n entries are. The average size of only the newest entries would mislead: a few small entries
+// after an import or a restore would raise the limit, and keep gigabytes of large entries in the log.
 type logGrowth []logTotal
 
 type logTotal struct{ entries, bytes uint64 }

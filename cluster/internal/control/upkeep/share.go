@@ -22,9 +22,12 @@ type share struct {
 
 func newShare(p Proposer) *share { return &share{proposer: p, seen: p.Submissions()} }
 
-// yield ends a step that has made one submission. If anybody else has written since the step
-// before, it pauses for as long as this step took, which leaves them half of the time.
-// Otherwise the task goes on at once.
+// yield pauses a background task if other writers are using the log. The task calls yield after each step. A step
+// must submit to the proposer exactly once, and began is when the step started.
+//
+// If the proposer has counted any other submission since the task's previous step, yield sleeps for as long as
+// this step took. For example, a step of 30 ms is followed by a pause of 30 ms, so the other writers get half of
+// the time. If nobody else has written, yield returns at once.
 func (s *share) yield(ctx context.Context, began time.Time) (paused bool) {
 	submissions := s.proposer.Submissions()
 	isAlone := submissions == s.seen+1

@@ -26,12 +26,12 @@ const (
 	replayRetry     = time.Second
 )
 
-// VisitFiles are the files visits-* in a data directory. They hold the visits that a node could
-// not write to the log before it stopped, for example because the other nodes had stopped
-// first. The next start writes them.
+// VisitFiles manages the files visits-* in a data directory. They hold the batches of visits that a node could
+// not write to the raft log before it stopped, for example because the other nodes had stopped first. After its
+// next start, the node writes these batches to the log.
 //
-// A batch counts once, however often it is written. So a file is simply removed after its last
-// batch was accepted.
+// The cluster counts a batch only once, however often it is written. So the node need not track its progress in a
+// file, and removes the file after the cluster has accepted the last batch.
 type VisitFiles struct {
 	FS   vfs.FS
 	Dir  string
