@@ -10,11 +10,13 @@ import (
 // MaxOverlap bounds the rounds of one kind that overlap because nodes are far apart.
 const MaxOverlap = 32
 
-// Gap returns how soon a round may follow one that is still in flight, or 0 if it should wait
-// for the answer. work is the time that a round takes besides the network's round trip.
+// Gap returns how long a node should wait after it has sent one round of requests before it sends the next, while
+// the first is still unanswered. 0 means that rounds should not overlap: wait for the answer. roundTrip is the
+// network's round-trip time, and work is the rest of the time that a round takes.
 //
-// Rounds only gain from overlapping while they travel. If they mostly wait for disks or CPUs, a
-// few large ones are faster than many small ones.
+// Overlapping only helps if rounds spend most of their time on the network. If they mostly wait for disks or
+// CPUs, a few large rounds are faster than many small ones. For example, with 5 ms of work, Gap returns 5 ms for
+// a round trip of 100 ms, and 0 for a round trip of 1 ms.
 func Gap(roundTrip, work time.Duration) time.Duration {
 	gap := max(work, roundTrip/(MaxOverlap*3/4), time.Millisecond)
 	if gap > roundTrip/2 {

@@ -5,22 +5,25 @@ import (
 	"net"
 )
 
-// A new data directory can get the id and the address of a removed one, whose process may still run. Raft and
-// the RPC client keep their connections for ever, and would mistake the removed process for the member. So a
-// connection that this node has dialed is bound to the disk id in its handshake. After each change of the
-// member list, the connection fails unless this node's log still gives the node id to that disk id.
+// This file keeps a node from mistaking a removed member for its replacement. A new data directory can get the
+// node id and the address of a removed member, whose process may still run. Raft and the RPC client keep their
+// connections forever, and would go on talking to the removed process. For example, n2 is cut off from the leader
+// and removed, and a new n2 joins and later leads. Then n3 would forward all writes to the removed n2, and count
+// its vote.
 //
-// For example, n2 is cut off from the leader and removed, and a new n2 joins and later leads. Without the
-// binding, n3 would forward all writes to the removed n2, and count its vote.
+// So each connection that this node dials is bound to the peer's disk id (the id of its data directory) from the
+// handshake. After each change of the member list, the connection fails unless this node's log still lists the
+// peer with that disk id.
 //
-// The handshake alone decides about a new RPC connection. It lets a lagging node accept a disk id that it
-// has not heard of, so that the node can call its leader while it catches up. Raft's proof needs more: an
-// answer counts only from the disk in this node's own log. So a new raft connection is checked at once.
-// That costs no election, because a candidate that lacks the disk id of a member lacks committed entries.
+// A new RPC connection only has to pass the handshake. The handshake lets a lagging node accept a disk id that it
+// has not heard of yet, so that the node can call its leader while it catches up. A new raft connection is also
+// checked against the log at once, because raft is only safe if each answer comes from the data directory that
+// this node's own log lists. That check blocks no valid election: a candidate that lacks a member's disk id also
+// lacks committed entries.
 //
-// Accepted connections are not bound. A node that joins, or a leader that this node does not know yet, must
-// keep its connection while the member list changes. Nobody counts on the answers that this node gives to
-// a removed one, and the leader refuses its requests (identity.Roster.Recheck).
+// Connections that this node accepts are not bound. A joining node, or a leader that this node does not know yet,
+// must keep its connection while the member list changes. That is safe: nobody relies on the answers that this
+// node gives to a removed node, and the leader refuses a removed node's requests (identity.Roster.Recheck).
 
 var errOtherDirectory = errors.New("this node's log gives the id to another data directory")
 

@@ -34,9 +34,9 @@ const (
 	maxReason        = 1 << 10 // maximum length of a refusal's text in bytes
 )
 
-// RefusedError: one side refused the connection of the other. Retrying only helps after
-// something has changed on one of them. Package cluster has an alias for it, so every exported
-// field and method is public API.
+// RefusedError means that one of two nodes refused the connection in the handshake. A retry only helps after
+// something has changed on one of the nodes. Package cluster has an alias for this type, so every exported field
+// and method is public API.
 type RefusedError struct {
 	Addr   string // of the other side
 	Reason string

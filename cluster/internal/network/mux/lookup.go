@@ -12,10 +12,11 @@ const lookupTimeout = 2 * time.Second
 // Lookup returns the IP addresses of a host. A nil Lookup resolves nothing.
 type Lookup func(ctx context.Context, host string) ([]string, error)
 
-// Expand returns a HOST:PORT for each IP address of addr's host. One name may stand for all nodes,
-// and dialing it reaches only the first that listens, which may be the dialer itself.
+// Expand resolves the host name in addr, and returns a HOST:PORT for each of its IP addresses. One name may stand
+// for all nodes. Dialing that name would reach only the first node that listens, which may be the dialer itself.
 //
-// Unless there are several addresses, Expand returns addr, whose dial then reports any error.
+// If the lookup fails or finds only one address, Expand returns addr unchanged. A later dial of addr then reports
+// any error.
 func (lookup Lookup) Expand(ctx context.Context, addr string) []string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || lookup == nil {

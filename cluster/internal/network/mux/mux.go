@@ -223,9 +223,10 @@ func (m *Mux) beginHandshake(conn *trackedConn) (ended func()) {
 	}
 }
 
-// displace closes the connection with the oldest unfinished handshake. It most likely belongs
-// to a stranger who sends nothing to keep nodes out, because a node finishes its handshake
-// within milliseconds. It returns false if there is no unfinished handshake.
+// displace makes room for a new connection by closing the connection with the oldest unfinished handshake. A real
+// node finishes its handshake within milliseconds. So the oldest connection most likely comes from an attacker
+// who opens connections and sends nothing, to keep real nodes out. displace returns false if there is no
+// unfinished handshake.
 func (m *Mux) displace() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -275,9 +276,9 @@ func (m *Mux) DialTimeout() time.Duration {
 	return min(max(m.cfg.Heartbeat, time.Second), handshakeTimeout)
 }
 
-// Dial connects to a target (see At) and performs the handshake within timeout. If either side
-// refuses the connection, the error is a *RefusedError; if TLS fails, a *tlsError. The connection is bound to
-// the disk that has answered; see bind.go.
+// Dial connects to a target (see At) and performs the handshake within timeout. If either side refuses the
+// connection, the error is a *RefusedError; if TLS fails, a *tlsError. The connection fails later if the member
+// list no longer has the data directory that answered the handshake; see bind.go.
 func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
 	changes := m.listChanges.Load() // before the handshake, which may miss a list that arrives meanwhile
 	id, addr := m.resolve(target)

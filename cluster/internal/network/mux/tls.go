@@ -186,9 +186,9 @@ func CertifiedID(network Dialer, addr string, timeout time.Duration) (id string)
 // isTLS reports whether the first bytes of a connection are those of a TLS handshake.
 func isTLS(head []byte) bool { return head[0] == 22 && head[1] == 3 }
 
-// refuseTLS refuses a TLS handshake on a port without TLS. head was already read. It reads the
-// rest of the message, because unread data would reset the connection before the peer has read
-// the answer.
+// refuseTLS refuses a peer that begins a TLS handshake on a port without TLS. head is the start of the peer's
+// first message, which the caller has already read. refuseTLS reads the rest of that message too, because closing
+// a connection with unread data would reset it before the peer has read the refusal.
 func refuseTLS(conn net.Conn, head []byte) error {
 	if n := binary.BigEndian.Uint16(head[3:]); n <= maxHandshakeSize {
 		_, _ = io.CopyN(io.Discard, conn, int64(n))
@@ -201,9 +201,9 @@ func refuseTLS(conn net.Conn, head []byte) error {
 // change.
 const onlyOneHasTLS = "one of the two nodes uses TLS and the other does not: start all nodes with TLS files, or all without"
 
-// tellPlainly sends a refusal without TLS. A dialer without TLS reports its text. To a dialer
-// with TLS, any bytes show that this side does not use it. Errors do not matter: the dialer may
-// be gone.
+// tellPlainly sends an unencrypted refusal, which says that only one of the two nodes uses TLS. A dialer without
+// TLS reports the refusal's text. A dialer with TLS cannot decode the refusal, but learns from the unencrypted
+// bytes that this node does not use TLS. Write errors are ignored, because the dialer may be gone.
 func tellPlainly(conn net.Conn) {
 	_ = writeMessage(conn, nil, &pb.Welcome{Refusal: onlyOneHasTLS})
 }

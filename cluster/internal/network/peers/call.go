@@ -30,9 +30,9 @@ const (
 	MethodBurn
 )
 
-// StatusTimeout limits a request for a node's status. It is short, because transfers and the
-// cluster's status wait for silent members. A dial that takes longer goes on, and serves the
-// next request.
+// StatusTimeout limits a request for a node's status. It is short, because leadership transfers and the cluster's
+// status have to wait this long for a member that does not answer. If connecting takes longer, the dial continues
+// in the background, and the next request uses the connection.
 const StatusTimeout = time.Second
 
 // AskTimeout limits one question to another node.

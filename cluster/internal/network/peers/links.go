@@ -21,9 +21,12 @@ func (m Member) CannotCall(other Member) bool {
 // IsCutFrom reports whether calls fail in either direction.
 func (m Member) IsCutFrom(other Member) bool { return m.CannotCall(other) || other.CannotCall(m) }
 
-// Problems returns Member.Problem for each member. In addition, the voters that remain healthy
-// can all call each other, so any majority of them can elect a leader. A broken link counts
-// against the follower that has most of them.
+// Problems returns why each member is unhealthy, or nil for a healthy member. It starts from Member.Problem, and
+// then marks further voters as unhealthy until all healthy voters can call each other. So any majority of healthy
+// voters can elect a leader.
+//
+// The follower with the most broken connections is marked first, and never the leader. For example, if n3 can
+// call neither n1 nor n2, only n3 is marked.
 func Problems(members []Member, leader string) []error {
 	problems := make([]error, len(members))
 	for i, m := range members {

@@ -235,9 +235,9 @@ func (c *Client) connect(addr string, p *peer) {
 	}
 }
 
-// ended removes a closed connection, so that the next call dials again. If nothing was ever
-// received, it counts as a failed dial: otherwise a peer that accepts and closes connections
-// would be dialed in a tight loop.
+// ended forgets a connection that has closed, so that the next call dials again. If the connection never received
+// anything, ended treats it as a failed dial, so the client backs off. Otherwise the client would dial in a tight
+// loop if a peer accepts connections and closes them at once.
 func (c *Client) ended(p *peer, conn *clientConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,10 +8,11 @@ import (
 // keptWorkers is how many workers outlast a burst of requests.
 const keptWorkers = 8
 
-// workers handle the requests of one connection. They are reused, because a new goroutine would
-// have to grow its stack, which is an eighth of the leader's work for a request for keys.
+// workers is a pool of goroutines that handle the requests of one connection. The goroutines are reused, because
+// each new goroutine would have to grow its stack. That would be an eighth of the leader's work for a request for
+// keys.
 //
-// Only the connection's reader calls the methods.
+// Only the goroutine that reads the connection calls the methods.
 type workers struct {
 	handle   func(request frame)
 	requests chan frame    // unbuffered, so that no request waits for a busy worker

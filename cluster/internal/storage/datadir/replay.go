@@ -104,9 +104,9 @@ func (d *Dir) LastCommitted() (uint64, error) {
 	return max(committed, applied), nil
 }
 
-// committedBefore searches the entries from last back to first for the newest one that contains
-// a commit index, and returns that index; 0 if there is none. It is the index up to which the
-// leader had applied the log when it created the entry.
+// committedBefore returns a log index that is known to be committed, or 0 if it finds none. An entry can record
+// the index up to which its leader had applied the log when it created the entry (CheckIndex). committedBefore
+// searches from last back to first, and returns the CheckIndex of the newest entry that has one.
 func (d *Dir) committedBefore(last, first uint64) (uint64, error) {
 	for index := last; index >= first; index-- {
 		var log raft.Log

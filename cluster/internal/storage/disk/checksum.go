@@ -6,9 +6,9 @@ import (
 	"hash/crc32"
 )
 
-// JSON with a flipped bit is often still valid, and then has another index or id. So a JSON file ends with
-// the checksum of the bytes before it. The checksum is a field of the JSON object, which older releases
-// ignore.
+// checksumStart begins the last field of a JSON file, which is the checksum of the bytes before it. The files
+// need a checksum, because JSON with a flipped bit is often still valid, but has a wrong index or id. Older
+// releases ignore the extra field.
 const checksumStart = ",\n  \"crc32\": "
 
 // WithChecksum adds a checksum to a JSON object that has at least one member.

@@ -24,9 +24,9 @@ import (
 // ErrFull: there is too little free space.
 var ErrFull = errors.New("disk full")
 
-// maxReserve is the maximum free disk space that a node requires; on a small disk it is a
-// quarter of its size. Half of it is reserved for writes that must succeed: votes, raft's own
-// entries, and the flushes and compactions of committed data.
+// maxReserve limits the reserve: the disk space that a node wants to keep free. The reserve is maxReserve, or a
+// quarter of the disk if that is less. Half of the reserve is only for writes that must succeed: votes, raft's
+// own entries, and the flushes and compactions of committed data.
 const maxReserve = 64 << 20
 
 const (
@@ -210,8 +210,9 @@ func (g *Guard) Reserve() int64 {
 	return g.reserve
 }
 
-// Admit rejects commands for the log on a completely full disk. It accepts raft's own entries,
-// which take some bytes per election: so even if all disks are full, the cluster still has a
+// Admit decides whether the log may store these entries. It rejects entries with commands if the disk is
+// completely full, or if they would leave less than half of the reserve free. It always accepts raft's own
+// entries, which take only a few bytes per election. So even if all disks are full, the cluster still has a
 // leader, and reads work.
 func (g *Guard) Admit(entries []*raft.Log) error {
 	commands, bytes := false, 0

@@ -68,9 +68,9 @@ func (d *Dir) isAt(path string) bool {
 	return err == nil && os.SameFile(info, d.info)
 }
 
-// Path returns the path under which the operating system finds name, a path in the directory
-// that begins like the one given to Open. Other names stay as they are. The result is valid
-// until Close.
+// Path translates name, a path inside the directory, into a path that leads to the opened directory even if
+// another directory has since taken its place. For example, after Open("/data") on Linux, "/data/raft" becomes
+// "/proc/self/fd/7/raft". A name outside the directory is returned unchanged. The result is valid until Close.
 func (d *Dir) Path(name string) string {
 	if d == nil {
 		return name

@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// ballot is the term and the vote of a log of format 3. It is one value in raft-boltdb, which
-// can only store one key per transaction: a vote must be stored entirely or not at all. It has
-// a checksum, because bbolt has none.
+// ballot holds raft's term and vote for a log of format 3 (see layout.go). The ballot is stored as a single value
+// in raft-boltdb, because a vote must be stored entirely or not at all, and raft-boltdb writes only one key per
+// transaction. The value has a checksum, because bbolt does not checksum its data.
 type ballot struct {
 	Progress progress          // with this ballot; the first one has the number 0
 	Values   map[string][]byte // by raft's keys
@@ -88,9 +88,9 @@ func openBallots(path string, last *ballot) (*ballots, error) {
 	return b, nil
 }
 
-// set stores values, all or none. batch is the last one of the write-ahead log. A commit takes
-// two syncs, so there is none if nothing changes: raft stores the same term again at its start
-// and when a candidate loses.
+// set stores the values atomically. batch is the number of the write-ahead log's last batch, and is stored with
+// them. If no value changes, set writes nothing, because a bbolt commit costs two syncs. That case is common:
+// raft stores the same term again at its start, and when a candidate loses an election.
 func (b *ballots) set(values map[string][]byte, batch uint64) error {
 	b.writing.Lock()
 	defer b.writing.Unlock()

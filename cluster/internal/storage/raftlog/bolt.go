@@ -31,8 +31,8 @@ func openBolt(dir string) (*boltLog, error) {
 
 // openBoltFile opens or creates a store of raft-boltdb.
 //
-// It first checks the whole tree (checkBoltTree): page headers and keys, but not the entries.
-// bbolt walks the tree at each open too, to find free pages.
+// It first checks the file's whole tree with checkBoltTree, which reads page headers and keys, but not the log
+// entries. bbolt itself also walks the tree at each open, to find free pages.
 func openBoltFile(path string) (*boltLog, error) {
 	if err := viewBolt(path, func(*bbolt.Tx) error { return syncMetaPages(path) }); err != nil {
 		return nil, err

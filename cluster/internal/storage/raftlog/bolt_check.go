@@ -50,9 +50,9 @@ type boltTree struct {
 	last     uint64 // index of the last log entry seen
 }
 
-// checkBoltTree checks that bbolt can walk the file and that raft-boltdb can use its rows.
-// Neither validates what it reads, and damage makes them panic or fault on a goroutine where
-// nothing can recover. The caller holds bbolt's lock on the file.
+// checkBoltTree checks that bbolt can walk the file and that raft-boltdb can use its rows. Neither library
+// validates what it reads, so a damaged file makes them panic or fault, on a goroutine where kgs cannot recover
+// from that. The caller must hold bbolt's lock on the file.
 func checkBoltTree(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -119,9 +119,10 @@ func (t *boltTree) readMeta() error {
 	return nil
 }
 
-// boltPageSize returns the page size of a file, which is that of the machine that created it.
-// If the first meta page is damaged, it searches for the second one, like bbolt. If it finds none
-// after a failed read, the error has that cause, because the next start may read the page.
+// boltPageSize returns the page size of a bbolt file, which depends on the machine that created the file. The
+// size is in both meta pages. If the first meta page is damaged, boltPageSize searches for the second one, as
+// bbolt does. If it finds neither and a read has failed, the error wraps that read error, because the read may
+// succeed at the next start.
 func boltPageSize(file io.ReaderAt) (int64, error) {
 	var failedRead error
 	for at := int64(0); at <= boltMaxPage; at = max(2*at, boltMinPage) {

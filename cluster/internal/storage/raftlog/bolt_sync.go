@@ -17,14 +17,14 @@ import (
 
 // boltLog is raft's log in a bbolt file, made safe against failed syncs.
 //
-// A commit syncs its pages, then one of the two meta pages of the file, which refers to them.
-// If the second sync fails, bbolt continues from a meta page that may not be on the disk
-// (rollback in its tx.go), and soon overwrites pages that the other meta page refers to. A
-// power loss would then destroy the whole log. So nothing more is written, and the node stops.
-// The next process writes the meta pages again before it uses the file (syncMetaPages).
+// A bbolt file has two meta pages, and commits overwrite them in turn. A commit first syncs its data pages, and
+// then the meta page that refers to them. If that second sync fails, bbolt continues from a meta page that may
+// not be on the disk (rollback in its tx.go), and soon overwrites pages that the other meta page refers to. A
+// power loss would then destroy the whole log. So boltLog refuses all further writes, and the node stops. The
+// next process writes the meta pages again before it uses the file (syncMetaPages).
 //
-// A sync that fails for lack of disk space does not end the node: boltLog writes the meta pages
-// again.
+// If the sync failed only for lack of disk space, the node keeps running, and boltLog writes the meta pages again
+// before its next write.
 type boltLog struct {
 	Log
 	path string

@@ -11,9 +11,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
 )
 
-// OpenFile opens the log in a directory. If there is no trace of one, it creates one of format 3.
-// It returns ErrCorrupt if a part of the log is damaged, missing, or older than another part knows it
-// to be. In that case it removes and overwrites nothing that the log has stored.
+// OpenFile opens the log in a directory. If the directory has none of the log's files, OpenFile creates a log of
+// format 3 (see layout.go).
+//
+// OpenFile returns ErrCorrupt if a file of the log is damaged or missing, or if the other files show that it is
+// outdated. In that case, OpenFile neither removes nor overwrites anything that the log has stored.
 func OpenFile(dir string) (Log, error) {
 	found, err := findTraces(vfs.Default, dir)
 	switch {

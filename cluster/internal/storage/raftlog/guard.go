@@ -30,36 +30,34 @@ const (
 	undoRetry   = 100 * time.Millisecond
 )
 
-// guardedLog is a raft.LogStore whose writes return in time. Its content is always exactly what
-// raft believes it to be.
+// guardedLog is a raft.LogStore whose writes return by a deadline, even if the disk hangs. Its content is always
+// exactly what raft believes it to be.
 //
-// A write that misses the deadline continues in the background, because a goroutine in fsync
-// cannot be stopped. For raft it has failed, so whatever it wrote must be removed before the
-// next write. Otherwise raft, which does not know of these entries, would append after its own
-// last index, and the rest of them would follow entries of a later term. After a restart, such
-// a log would violate log matching. Its last entry would have a lower term than entries that
-// the node has acknowledged, so the node could vote for a leader without them.
+// A write that misses the deadline continues in the background, because a goroutine in fsync cannot be stopped.
+// But raft is told that the write failed, so guardedLog must roll the write back before the next one. For
+// example, a late write stores entries 11 to 15 of term 2. Raft believes that the log ends at 10, and later
+// stores an entry 11 of term 3. Without a rollback, entries 12 to 15 of term 2 would follow it. After a restart,
+// that log would violate raft's log matching property. Its last entry would have a lower term than an entry that
+// the node has acknowledged, so the node could vote for a candidate that lacks the acknowledged entry.
 //
-// So until the late write has returned and is rolled back, further writes fail immediately, and
-// reads return the log as it was before it. Reads matter because a follower skips and
-// acknowledges entries that it finds in its log. It must not find entries that will be rolled
-// back.
+// So until the late write has returned and is rolled back, further writes fail at once, and reads see the log as
+// it was before that write. Reads matter because a follower acknowledges entries that it finds in its log,
+// without storing them again. It must not find entries that will be rolled back.
 //
-// To roll back an append, the batch is deleted. But a follower may first delete a conflicting
-// suffix and then store the leader's entries in its place. If that store fails, raft still
-// believes in the deleted suffix ("leaving r.getLastLog() in the wrong state", appendEntries in
-// raft.go). It then rejects every append until the process restarts, because it cannot find the
-// previous entry to compare (raft#612). If elected, it has a hole in its log. Therefore the
-// deletion of a suffix is deferred until the store that always follows immediately. The suffix
-// is read before it is deleted, and a rollback restores it.
+// To roll back an append, guardedLog deletes the appended entries. But a follower may first delete a conflicting
+// suffix of its log, and then store the leader's entries in its place. If that store fails, raft still believes
+// that the suffix exists ("leaving r.getLastLog() in the wrong state", appendEntries in raft.go). Raft then
+// rejects every append until the process restarts, because it cannot find the previous entry to compare
+// (raft#612). If the node is elected, its log has a hole. Therefore guardedLog defers the deletion of a suffix
+// until the store that always follows immediately. It reads the suffix before deleting it, and a rollback
+// restores the suffix.
 //
-// Deferring the deletion is safe: raft never acknowledges it without the entries that follow. A
-// crash leaves the log with the old suffix, without it, or with all of the new entries. Raft
-// may have been in each of these states, because the old suffix is deleted before anything is
-// stored.
+// Deferring the deletion is safe, because raft never acknowledges a deletion without the entries that follow. A
+// crash leaves the log with the old suffix, without the suffix, or with all of the new entries. Raft itself
+// passes through the same three states, because it deletes the old suffix before it stores anything.
 //
-// A write that fails within the deadline is rolled back too, because it may have taken effect.
-// After a failed sync, nothing more is written (boltLog).
+// A write that fails within the deadline is rolled back too, because it may have taken effect. After a failed
+// sync, nothing more is written (boltLog).
 type guardedLog struct {
 	inner raft.LogStore
 	cfg   Config
@@ -238,9 +236,9 @@ func (g *guardedLog) restore(before *logView) error {
 	return g.inner.StoreLogs(before.entries)
 }
 
-// DeleteRange deletes a range of entries, including both ends. It deletes a compacted prefix in
-// chunks, so that appends can run in between. It only hides a suffix, which the following
-// StoreLogs then deletes.
+// DeleteRange deletes a range of entries, including both ends. If the range is the start of the log, as in a
+// compaction, DeleteRange deletes it in chunks, so that appends can run in between. If the range is the end of
+// the log, DeleteRange only hides it from reads, and the following StoreLogs deletes it; see guardedLog.
 func (g *guardedLog) DeleteRange(from, to uint64) error {
 	from, to, err := g.truncate(from, to)
 	if err != nil {
@@ -258,9 +256,10 @@ func (g *guardedLog) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// truncate hides the entries of a range if they are the end of the log. Otherwise it
-// returns the part of the range that exists. It holds the slot, because compaction runs
-// concurrently with appends.
+// truncate prepares DeleteRange, and returns the range of entries that the caller must still delete. If the given
+// range reaches the end of the log, truncate hides those entries from reads, and returns an empty range.
+// Otherwise it returns the part of the range that exists in the log. It takes the write lock g.slot, because raft
+// compacts the log concurrently with appends.
 func (g *guardedLog) truncate(from, to uint64) (uint64, uint64, error) {
 	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()

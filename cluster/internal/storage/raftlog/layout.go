@@ -14,16 +14,16 @@ import (
 
 // The directory of the log has one of three formats:
 //
-//	1  FileName is a bbolt file with entries, term and vote.
-//	2  The directory dirName contains a write-ahead log with all of them, and FileName is the stub.
-//	   Programs that only know format 1 take the stub for a damaged log, and refuse to start.
-//	3  Like 2, but term and vote are in the bbolt file ballotName (ballot.go). The write-ahead log
-//	   says so in a record at which programs that only know format 2 refuse to start.
+//	1  The file FileName is a bbolt file with the entries, the term and the vote.
+//	2  The directory dirName contains a write-ahead log with the entries, the term and the vote. FileName
+//	   is only a stub. Programs that only know format 1 mistake the stub for a damaged log, and refuse to start.
+//	3  Like 2, but the term and the vote are in the bbolt file ballotName (ballot.go). A record in the
+//	   write-ahead log says so. Programs that only know format 2 refuse to start when they read that record.
 //
 // Formats 2 and 3 may have a last-write file, lastWriteName (last_write.go).
 //
-// The stub is a short text file. Its text must never change: commit 32b1723 removes dirName if it finds any
-// other text.
+// The stub is a short text file. Its text must never change, because a build of commit 32b1723 removes dirName if
+// it finds any other text.
 const (
 	FileName      = "raft.db"
 	dirName       = "log"

@@ -6,8 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft counts votes using the latest configuration in its log, which it also keeps in memory.
-// After a failed write, the two may differ:
+// This file stops a node whose raft configuration (the member list) no longer matches its log. Raft counts votes
+// with the latest configuration in its log, and keeps a copy of that configuration in memory. After a failed
+// write, the copy and the log may differ:
 //
 //   - A leader adopts a membership change that it could not write (appendConfigurationEntry in
 //     raft.go). It considers the change committed once its log reaches that index.

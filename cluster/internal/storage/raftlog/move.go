@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
 )
 
-// Convert changes the closed log in a directory to format 2 or 3, unless it has a later one. If
-// it fails or is interrupted, the log has the same content in one of the formats. See Move for
-// room.
+// Convert converts the log in a directory to the given format, 2 or 3 (see layout.go). The log must be closed. A
+// log that already has that format or a later one stays as it is. If Convert fails or is interrupted, the log
+// keeps its content, in one of the formats. room returns an error if the disk has no space for that many bytes.
 func Convert(dir string, format int, room func(bytes int64) error) error {
 	if err := Move(dir, room); err != nil || format < 3 {
 		return err

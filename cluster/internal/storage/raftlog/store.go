@@ -13,9 +13,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
 )
 
-// store is a log of format 2 or 3. Its parts testify for each other: the write-ahead log says that there is a
-// ballot, the ballot says which write-ahead log it belongs to and how long that was, and the last-write file
-// says how far both have come.
+// store is a log of format 2 or 3 (see layout.go). Each of its files records something about the others, so that
+// the node notices a lost or outdated file:
+//
+//   - The write-ahead log records that a ballot file (term and vote) exists.
+//   - The ballot file records the id of its write-ahead log, and how long that log was at the time.
+//   - The last-write file records the latest write to each of the two.
 type store struct {
 	*wal.Log
 	ballots   *ballots // nil in format 2

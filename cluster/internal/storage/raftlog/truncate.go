@@ -28,13 +28,18 @@ func Clear(log raft.LogStore) error {
 	return log.DeleteRange(first, last)
 }
 
-// Truncate deletes the entries of a stored log that the snapshot which ends at end has replaced. It
-// changes nothing if the log has that entry.
+// Truncate deletes the log entries that an installed snapshot has replaced. end is the position of the snapshot's
+// last entry. There are three cases:
 //
-// A conflict at that index does not condemn the later entries. Releases up to 0.11.0 delete the log only
-// up to there and then append to it, and a deleted start may be back after a restart. So later entries
-// go only if their term shows that they cannot follow the snapshot. Those that stay are safe even if
-// they were never committed; see identity.Roster.Supports.
+//   - If the log's last entry has an earlier term than end, no entry can follow the snapshot, so Truncate deletes
+//     the whole log.
+//   - If the log contains the entry at end, or begins after it, Truncate changes nothing.
+//   - Otherwise Truncate deletes the entries up to end.Index, and keeps the later ones.
+//
+// In the last case, the later entries may be valid although the entry at end.Index conflicts with the snapshot.
+// Releases up to 0.11.0 delete the log only up to that index and then append to it, and the deleted entries may
+// reappear after a restart. Keeping the later entries is safe even if they were never committed; see
+// identity.Roster.Supports.
 func Truncate(log raft.LogStore, end Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

@@ -25,15 +25,16 @@ var OutvotedKey = []byte("Outvoted")
 // IsUnset reports whether a stable store has no value for a key. Like raft, it compares the text.
 func IsUnset(err error) bool { return err != nil && err.Error() == "not found" }
 
-// voteStore stores the candidate of a vote before its term. Raft uses the reverse order
-// (persistVote in raft.go), so a crash in between leaves the new term with the candidate of an
-// older vote (raft#661). If that candidate asked for a vote in the new term, raft would
-// consider it a repeated request and grant it without checking its log.
+// voteStore makes storing a vote safe against a crash. A vote has two values: its term and its candidate. Raft
+// writes the term first (persistVote in raft.go), so a crash in between leaves the new term with the candidate of
+// an older vote (raft#661). If that candidate then asked for a vote in the new term, raft would treat the request
+// as a retry, and grant the vote without checking the candidate's log.
 //
-// The new candidate with the old term is harmless. Before raft votes in a term, it has stored
-// that term as its current one, and never grants a vote in an older term again.
+// So voteStore writes the candidate first. A crash then leaves the new candidate with the old term, which is
+// harmless: before raft votes in a term, it has stored that term as its current one, and never again grants a
+// vote in an older term.
 //
-// A log of format 2 or 3 stores both in one write.
+// A log of format 2 or 3 stores both values in one write.
 type voteStore struct {
 	raft.StableStore
 	setAll    func(map[string][]byte) error // nil: the log cannot do that
@@ -41,11 +42,13 @@ type voteStore struct {
 	term      uint64                        // of the vote being stored; used by raft's main goroutine only
 }
 
-// SetUint64 stores a number. The term of a vote is stored later, with the candidate.
+// SetUint64 stores a number, with two special cases. The term of a vote is only remembered here, and is stored
+// later, with the vote's candidate.
 //
-// A candidate only stores a term to begin an election, and then votes for itself (electSelf in
-// raft.go). That vote may delay its requests to the others, so it is stored with the term, and
-// raft's own write changes nothing.
+// And if this node is a candidate and stores a new current term, SetUint64 stores the node's vote for itself in
+// the same write. A candidate stores a term only to begin an election, and always votes for itself next
+// (electSelf in raft.go). A separate write of that vote could delay the vote requests to the other nodes. Raft
+// still makes that write, but it then changes nothing.
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	if bytes.Equal(key, VoteTermKey) {
 		s.term = value

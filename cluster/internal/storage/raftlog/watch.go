@@ -131,12 +131,12 @@ func (w *stallWatch) during() (over func()) {
 	}
 }
 
-// guardedStable is a raft.StableStore that reports stalls. Unlike writes to the log, its writes
-// are never abandoned: raft panics if one fails, and a vote must not be granted before it is on
-// disk. Only followers and candidates make them.
+// guardedStable is a raft.StableStore, for the term and the vote, that reports when a write stalls. Unlike writes
+// to the log, these writes have no deadline: raft panics if one fails, and a vote must not be granted before it
+// is on disk. Only followers and candidates make such writes.
 //
-// If a write fails, the node stops and reports why. To avoid raft's panic, its main goroutine
-// exits here.
+// If a write fails, the node stops and reports why. Returning the error would make raft panic, so guardedStable
+// ends raft's main goroutine with runtime.Goexit instead.
 type guardedStable struct {
 	raft.StableStore
 	watch *stallWatch
@@ -153,10 +153,12 @@ func (s *guardedStable) SetUint64(key []byte, value uint64) error {
 	return s.write(func() error { return s.StableStore.SetUint64(key, value) })
 }
 
-// write also waits for space on a full disk. This blocks raft's main goroutine, which is right
-// for a follower that cannot make promises. When the node closes, the goroutine exits here:
-// returning an error would cause a panic, and returning nil would be false. Its deferred
-// functions answer the callers that wait for it.
+// write runs one write of the term or the vote. If the disk is full, it waits for space and retries. That blocks
+// raft's main goroutine, which is intended: a follower that cannot store its term and vote must not go on.
+//
+// If the node closes during the wait, write ends the goroutine with runtime.Goexit. An error would make raft
+// panic, and nil would claim that the value was stored. The goroutine's deferred functions still run, and answer
+// the callers that wait for it.
 func (s *guardedStable) write(write func() error) error {
 	for {
 		over := s.watch.during()

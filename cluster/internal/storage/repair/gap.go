@@ -13,13 +13,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// An entry means the same keys only if all earlier entries were applied. So the repair marks the
-// entries behind an unreadable one, and the state machine trusts only the keys that they name. Package
-// keytable explains that rule.
+// This file handles the log entries that follow a gap, which is a range of unreadable entries. Which keys an
+// entry takes can depend on all earlier entries. So the repair marks the entries after a gap, and for a marked
+// entry the state machine trusts only the keys that the entry names explicitly. Package keytable explains that
+// rule.
 //
-// The log has commands, but not their results. A command that was refused at the time should not
-// succeed now, and later commands often show that it was refused. The state machine cannot look
-// ahead, so the repair does. Some results still change:
+// The log has commands, but not their results. A command that was refused because of a lost entry should not
+// succeed now, and later commands often show that it was refused. The state machine cannot look at later
+// commands, so the repair does that. Some results still change:
 //
 //   - A lost entry gave Ann the alias "sale", as a link or as a key, and Bob's later request for "sale" was
 //     refused. After the repair, Bob has the link.
@@ -130,9 +131,10 @@ func (t tail) markRetriedLeases() {
 	}
 }
 
-// dropOutbidLinks drops each new link whose key the leader has later given to another one. The leader
-// only gives away keys without a link, so the earlier command was refused, perhaps because of a lost
-// entry. It must not take the key from the acknowledged link.
+// dropOutbidLinks drops each command that creates a link, if a later command creates another link with the same
+// key, and the leader generated that key. The leader only generates keys that have no link. So the earlier
+// command must have been refused, perhaps because of an entry that is now lost. If the earlier command succeeded
+// in the replay, it would take the key away from the link that was acknowledged.
 func (t tail) dropOutbidLinks() {
 	generatedLater := map[string]bool{}
 	for _, entry := range slices.Backward(t) {
@@ -149,9 +151,12 @@ func (t tail) dropOutbidLinks() {
 	}
 }
 
-// markLostLeases finds the links whose caller names a key that no readable entry has leased, and shows
-// no receipt. Either the key's lease is lost, or the caller has guessed the key and was refused. A trial
-// run of the whole log decides: the link may have the key unless another link gets it.
+// markLostLeases sets LeaseLost on the commands that create a link with a key whose lease may be in a lost entry.
+//
+// A caller can create a link with a key that it took earlier. If the command has no receipt, and no readable
+// entry has leased the key, there are two explanations: the lease is lost, or the caller guessed the key and was
+// refused. markLostLeases decides with a trial run of the whole log. If no link gets the key in the trial, the
+// command is marked, and may have the key.
 func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
 	isUnproven := func(c *pb.Command) bool {
 		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0

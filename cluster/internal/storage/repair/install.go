@@ -13,11 +13,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 )
 
-// A repair passes through three folders in the data directory:
+// A repair uses three folders in the data directory, one after the other:
 //
-//	repair.tmp/new/     the new files are written; after a crash, the next repair starts over
-//	repair.ready/new/   they are complete, and replace the old ones, which go to repair.ready/; see Finish
-//	damaged-N/          what was repair.ready/
+//	repair.tmp/     The new files are written to its subfolder new/. After a crash, the next repair starts over.
+//	repair.ready/   The same folder, renamed once the new files are complete. Finish moves the old files into
+//	                this folder, and moves the files from new/ into their place.
+//	damaged-N/      The same folder, renamed again at the end. It holds the old files.
 const (
 	draftDir = "repair.tmp"
 	readyDir = "repair.ready" // an admin may well name a folder "repair"

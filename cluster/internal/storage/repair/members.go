@@ -11,10 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// members finds the members although raft's latest configuration may be lost. It takes the
-// newest one that is left, and corrects it by the rows of the table of nodes that are newer. A
-// node gets its row before it becomes a member, and loses it afterwards, so this errs toward
-// too many.
+// members reconstructs the member list of a node whose latest raft configuration may be lost. It starts from the
+// newest configuration that is still readable. It then applies the rows of the table of nodes, unless a row is
+// only known from before that configuration: it adds the nodes that have a row, and drops the nodes that are
+// marked as removed.
+//
+// The result may include a node that is not a member. A joining node gets its row before it enters the
+// configuration, and a leaving node is marked as removed only after it has left the configuration.
 type members struct {
 	config raft.Configuration
 	index  uint64 // of config

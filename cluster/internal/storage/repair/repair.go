@@ -199,11 +199,12 @@ func ReadRows(db *store.DB) (err error) {
 	return err
 }
 
-// fill stores the entries after the state and the term in p.Log. It returns the index before
-// the first gap.
+// fill copies the readable log entries that the state has not applied into p.Log, and stores a new current term
+// there. It lists the ranges of missing entries in p.Gaps, and returns the last index before the first missing
+// entry.
 //
-// Entries behind a gap are used too: they hold links, and leases without which too few keys
-// would be burned. fill lists the gaps in p.Gaps.
+// fill also copies the entries after a gap. They hold links, and they hold leases, without which the recovery
+// would burn too few keys.
 func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64, err error) {
 	last := p.Base
 	complete = last.Index
@@ -261,9 +262,12 @@ func (p *Plan) Only() *pb.Node {
 	return nil
 }
 
-// ReplaceMetadata replaces the lost snapshot metadata of a cluster's only member, and reports whether it has
-// done so. Raft cannot start if its log begins after the newest snapshot, although the state has everything
-// in between.
+// ReplaceMetadata writes new snapshot metadata if the old metadata is lost, and reports whether it did so. It
+// only does that for the only member of a cluster.
+//
+// Raft cannot start if there is a gap between its newest snapshot and its log. For example, the log begins at
+// entry 401, and the metadata of the snapshot at 500 is lost. If the state has applied the entries in the gap, no
+// data is missing, and new metadata at the state's index is enough.
 func ReplaceMetadata(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

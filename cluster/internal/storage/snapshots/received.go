@@ -74,12 +74,15 @@ func (s *Store) Offered() *Received { return s.offered.Load() }
 // Remove deletes the file unless raft has installed the snapshot.
 func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
 
-// Withdraw deletes a snapshot that raft has failed to install. Raft makes the snapshot's metadata visible
-// before the state machine restores the stream, and leaves the metadata there after an error. The node would
-// then refuse older snapshots, drop the metadata of the snapshots that its log follows, and start from a
-// state that it never had. The leader got no acknowledgement, and raft has not deleted any entries.
+// Withdraw deletes a received snapshot that raft has failed to install. Do not call it while a snapshot is being
+// restored.
 //
-// The metadata stays if the state may have been replaced before the error. No restore may be running.
+// Raft stores the snapshot's metadata before the state machine restores the data, and leaves the metadata there
+// after an error. The node would then refuse older snapshots, drop the metadata of the snapshots that its log
+// follows, and later start from a state that it never had. Deleting the snapshot is safe, because the leader got
+// no acknowledgement, and raft has not deleted any log entries.
+//
+// Withdraw keeps the snapshot if it may already have replaced the state before the error.
 func (k *Received) Withdraw() error {
 	s := k.store
 	if k.id == "" {

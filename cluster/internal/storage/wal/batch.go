@@ -19,8 +19,8 @@ import (
 //	value     size of the key u32 | key | value
 //	paired    nothing: see Log.Pair
 //
-// The id is random. So no data of a user can look like a batch, and a search for the id finds all
-// batches, even behind a damaged one. Zeros follow the last batch of a file.
+// The id is a random number that is the same in all batches of a log. So user data cannot look like a batch, and
+// a search for the id finds all batches, even after a damaged one. Zeros follow the last batch of a file.
 const (
 	batchHead  = 24
 	recordHead = 9

@@ -153,13 +153,14 @@ func (l *Log) follows(b *batch) error {
 	return nil
 }
 
-// endAt ends the log in the last segment, whose last batch begins at from and ends at to. What
-// follows is a batch that was not completed. But if there is a later one, that batch was
-// complete once.
+// endAt sets the end of the log while the log is being opened. data is the content of the last segment s, and
+// data[from:to] is its last intact batch. Any bytes after that batch are normally a write that a crash
+// interrupted. But if a batch with an even higher number follows, the unreadable batch was complete once, and
+// endAt returns ErrDamaged.
 //
-// The process before may have ended before the last batch was on the disk, or because the disk
-// failed. So the batch is written again. The remains of the next one stay until the first
-// write, because the caller may yet find that they are a damaged batch, and refuse the log.
+// The previous process may have exited before the last intact batch reached the disk, or because its sync failed.
+// So endAt writes and syncs that batch again. It leaves the bytes of the interrupted write in place until the
+// log's first write, because the caller may still find that they are a damaged batch, and refuse the log.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]

@@ -24,18 +24,18 @@ import (
 var (
 	// ErrDamaged: the files do not contain what was written to them.
 	ErrDamaged = errors.New("damaged log")
-	// ErrNotSynced: the data that can be read from the log may not be on the disk. Linux reports a
-	// failed sync only once, and then considers the pages clean. So the log accepts no more writes,
-	// and the next process writes the last batch again before it uses the log.
+	// ErrNotSynced means that a sync has failed, so data that can be read from the log may not be on the disk. A
+	// second sync would not help: Linux reports a failed sync only once, and then considers the pages clean. So
+	// the log accepts no more writes, and the next process writes the last batch again before it uses the log.
 	ErrNotSynced = errors.New("the disk failed to store data written to the raft log")
 
 	errClosed   = errors.New("the raft log is closed")
 	errNotFound = errors.New("not found") // raft compares the text
 )
 
-// Log is raft's log and its stable store. A write is on the disk when it returns nil. After an
-// error, the log in memory is unchanged, but the next process may find the write. Only a
-// deletion may have taken effect all the same, if it could not remove the files.
+// Log is raft's log and its stable store. When a write returns nil, its data is on the disk. When a write returns
+// an error, the log in memory is unchanged, but the next process may still find the write on the disk. There is
+// one exception: a deletion that failed only to remove its files may have taken effect in memory too.
 type Log struct {
 	fs   vfs.FS
 	dir  string
@@ -144,9 +144,9 @@ func (l *Log) last() uint64 {
 	return l.first + uint64(len(l.entries)) - 1
 }
 
-// Progress returns the id of the log and the number of its last batch, which is on the disk.
-// The number never decreases. The log cannot tell a lost end from one that was never written,
-// but a caller that retains the number can.
+// Progress returns the id of the log and the number of its last batch, which is on the disk. The number never
+// decreases. The log itself cannot tell whether its last batches were lost or never written. But a caller that
+// stores the number elsewhere can: if the reopened log reports a lower number, batches were lost.
 func (l *Log) Progress() (id, batch uint64) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -31,9 +31,9 @@ var storeLogsMetric = []string{"raft", "boltdb", "storeLogs"}
 // StoreLog stores one entry, like StoreLogs.
 func (l *Log) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs stores consecutive entries. They replace everything from the index of the first one
-// on. If they do not follow the last entry directly, they replace the whole log, because a
-// snapshot covers it.
+// StoreLogs stores consecutive entries, and replaces any existing entries from the first new index on. If the new
+// entries would leave a gap, they replace the whole log, because a snapshot then covers the old entries. For
+// example, if the log ends at 10, storing entry 8 replaces 8 to 10, and storing entry 20 replaces everything.
 func (l *Log) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
