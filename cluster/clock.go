@@ -21,12 +21,13 @@ type ClockSet struct {
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the leader's time. now is the caller's time. It must be
-// close to the leader's, because either clock may be wrong.
+// SetClock sets the cluster's clock back to the leader's time, after a leader with a fast clock had moved it
+// ahead. now is the caller's time, and serves as a check: SetClock fails unless now is close to the leader's
+// time, because either clock may be wrong.
 //
-// SetClock also corrects the timestamps that were written while the cluster's clock was ahead, as
-// many as the deadline allows. from is "" or the Next of the previous call. SetClock is safe to
-// repeat.
+// SetClock also corrects the timestamps that were written while the cluster's clock was ahead. That may take
+// several calls, because each call corrects only as many as its deadline allows. Pass "" as from in the first
+// call, and then the Next of the previous result, until Next is "". SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
 	// Each log entry corrects some rows. The loop stops once half of the time until the deadline
 	// has passed, so that its last entry can finish in time.

@@ -17,10 +17,11 @@ import (
 // closeTimeout bounds each step of Close.
 const closeTimeout = 5 * time.Second
 
-// Close hands leadership and its keys over if it can. Then it stops the node, in the reverse order
-// of the start: first what makes requests, then raft, then the connections, then the files.
+// Close stops the node. If the node leads, it first tries to return its buffered keys and to transfer leadership.
+// Close then stops the parts in the reverse order of their start: the tasks that make requests, then raft, then
+// the connections, then the files.
 //
-// Further calls wait until the first one has ended, and return nil.
+// Further calls wait until the first call has finished, and return nil.
 func (n *Node) Close() error {
 	if n.closing.Swap(true) {
 		<-n.closed
@@ -43,9 +44,9 @@ func (n *Node) Close() error {
 	return n.closeParts()
 }
 
-// giveUpLeadership returns the buffered keys and transfers leadership, if this node leads. A
-// follower instead waits for a leader that is stopping too, which needs a majority to return
-// its keys.
+// giveUpLeadership returns the buffered keys and transfers leadership, if this node leads. If this node is a
+// follower and the leader is stopping too, giveUpLeadership waits for the leader, because the leader needs a
+// majority to return its keys.
 func (n *Node) giveUpLeadership() {
 	if n.raft == nil {
 		return

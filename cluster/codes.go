@@ -28,11 +28,12 @@ func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeRe
 	return n.machine.Codes(space)
 }
 
-// VerifyCode returns the state of a code. The read is linearizable.
+// VerifyCode returns the state of a voucher code. The read is linearizable.
 //
-// Codes start and expire by the replicated clock, because a node's own clock can go back. The
-// replicated one stands still while nobody writes. So if a code has started or expired only by
-// this node's clock, VerifyCode writes an entry and looks again.
+// Codes become valid and expire by the replicated clock, because a node's own clock can go back. But the
+// replicated clock only advances with writes. For example, if a code expires at 12:00 and the last write was at
+// 11:00, the code still looks valid at 13:00. So if this node's own clock says that the code has started or
+// expired since, VerifyCode writes a log entry to advance the replicated clock, and reads the code again.
 func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error) {
 	codes, err := n.Codes(ctx, Linearizable, space)
 	if err != nil {
@@ -66,9 +67,10 @@ func (n *Node) isOverdue(state fsm.CodeState) bool {
 	return false
 }
 
-// ListCodes returns a page of the issued codes of a key space; see [fsm.Machine.ListCodes]. At level
-// Linearizable, each state is the one that VerifyCode returns. So it too writes an entry if a
-// batch has started or expired only by this node's clock.
+// ListCodes returns a page of the issued voucher codes of a key space; see [fsm.Machine.ListCodes]. At level
+// Linearizable, each code has the state that VerifyCode would return. Like VerifyCode, ListCodes then writes a
+// log entry to advance the replicated clock, if this node's own clock says that a batch of codes has started or
+// expired since the last write.
 func (n *Node) ListCodes(ctx context.Context, level Level, space string, q fsm.CodeListQuery) (fsm.CodePage, error) {
 	if err := n.CatchUp(ctx, level); err != nil {
 		return fsm.CodePage{}, err
@@ -101,14 +103,14 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 	return err
 }
 
-// ChangeCode redeems a code, undoes a redemption, or revokes the code. The code may be spelled as
-// somebody has typed it. A change that has succeeded is safe to repeat, so only a refusal is stored
-// under the idempotency key.
+// ChangeCode redeems a voucher code, undoes a redemption, or revokes the code. The code may be spelled as a
+// person typed it; ChangeCode corrects the spelling. Only a refusal is stored under the idempotency key, because
+// a successful change is safe to repeat anyway.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *pb.IdempotencyKey) (*pb.CodeChange, Outcome) {
-	// This node corrects the spelling, such as look-alike characters, before it writes the command. That must
-	// not happen while the command is applied, because Unicode's tables differ between releases. Unless the
-	// code has its canonical spelling already, the node catches up first: the key space may be new, or have
-	// grown.
+	// Correct the spelling, such as look-alike characters, before writing the command. The state machine must not
+	// do that, because Unicode's tables differ between releases, and nodes could get different results. Unless
+	// the code is already spelled correctly, catch up first: the key space may be new, or may have grown to
+	// longer codes.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
 		if err := n.CatchUp(ctx, Linearizable); err != nil {

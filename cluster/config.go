@@ -40,9 +40,9 @@ type Config struct {
 	// HTTPAdvertise is the URL of the HTTP front end, for clients and the status.
 	HTTPAdvertise string
 
-	// Exactly one of InitialCluster and Join says how a node without state finds its cluster. Once
-	// there is state, they help to find members that have moved, and the status compares them with
-	// the members.
+	// Set exactly one of InitialCluster and Join. They tell a node with an empty data directory how to find its
+	// cluster. Once the node has data, it uses these addresses to find members that have moved, and the status
+	// compares the addresses with the actual members.
 
 	// InitialCluster maps the id of each initial node to its host:port, and is the same on all of
 	// them. If their cluster exists already, the node joins it.
@@ -63,10 +63,10 @@ type Config struct {
 	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000
 	BufferMax int // maximum size; default 1,000,000
 
-	// NoJumps makes a new term continue at the next unused key instead of a random distance
-	// ahead, and restores and recoveries assume the same of lost logs. It is for tests, in
-	// which jumps would hide faults that issue a key twice. All nodes that ever belong to a
-	// cluster need the same value.
+	// NoJumps turns off jumps, and is only for tests. Normally a new leader jumps: it skips a random number of
+	// unused keys. That would hide bugs that issue a key twice. With NoJumps, a new leader continues at the next
+	// unused key, and restores and recoveries assume that the leaders in a lost log did so too. All nodes that
+	// ever belong to a cluster need the same value.
 	NoJumps bool
 
 	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB.
@@ -119,9 +119,9 @@ type Config struct {
 	// tokens, and whether the cluster requires tokens; default Logger with the name audit.
 	AuditLogger hclog.Logger
 
-	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster
-	// does too. The node calls it with the text and the file of each admin token that it
-	// creates.
+	// AdminToken, if not nil, makes this node require tokens. Once all members require them, the cluster stores
+	// the requirement too. Whenever the node creates an admin token, it calls AdminToken with the token's text
+	// and the path of the file that holds the token.
 	AdminToken func(text, file string)
 
 	// TokensOff ends the cluster's requirement for tokens, once all members have it. A node with
@@ -132,15 +132,15 @@ type Config struct {
 	// requires tokens. Open fails before raft starts, so the other members learn nothing of this start.
 	OnlyWithTokens bool
 
-	// FirstAdminToken is the text of a token, as from fsm.NewToken. If this node leads and the
-	// cluster has no valid admin token, the node registers it instead of creating one, unless it
-	// was revoked. It needs AdminToken.
+	// FirstAdminToken is the text of a token, such as fsm.NewToken returns. If this node leads and the cluster
+	// has no valid admin token, the node registers this token instead of creating a random one. A token that was
+	// revoked is not registered again. FirstAdminToken requires AdminToken to be set.
 	FirstAdminToken string
 
-	// Fatal is called once when the node cannot go on: its state may no longer
-	// be trusted, its disk hangs, or it was removed. The process should exit. Until then, one
-	// check of Ready is Failed, so that load balancers drop the node. Default: an error to Logger.
-	// After a RefusedError, close the node and call SendFloors.
+	// Fatal is called once when the node cannot go on: its state can no longer be trusted, its disk hangs, or it
+	// was removed. The process should then exit. Until it does, Ready reports a Failed check, so that load
+	// balancers drop the node. If the error is a RefusedError, close the node and call SendFloors. By default,
+	// the node only logs the error to Logger.
 	Fatal func(error)
 
 	// Leave is called when this node is about to be removed from the cluster: the
@@ -151,10 +151,12 @@ type Config struct {
 	// node. It is called concurrently and often, and must not block.
 	Process func() ProcessReport
 
-	// Issued, if not nil, is called with the keys that this node as the leader hands out for
-	// TakeKeys of any node, except those with an idempotency key, which the log records. It
-	// must not block. The simulation uses it to tell keys that a leader lost from those whose
-	// answer was lost.
+	// Issued, if not nil, is called on the leader with the keys that it hands out for a TakeKeys call on any
+	// node. It is not called for requests with an idempotency key, because the log records their keys. It must
+	// not block.
+	//
+	// The simulation uses Issued to tell two kinds of lost keys apart: keys that a leader never handed out, and
+	// keys that a leader handed out in an answer that never arrived.
 	Issued func(keyspace string, keys *pb.Grant)
 
 	// Only tests set these: the wrappers slow down the state machine, the log and the snapshots, and commands

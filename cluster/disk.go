@@ -22,9 +22,11 @@ type Disk interface {
 // write is on disk when it returns nil. After an error it may or may not be.
 type Log raftlog.Log
 
-// OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The
-// log begins a new file after segmentBytes; 0 means 16 MiB. It keeps term and vote too, and reads
-// no bbolt files, so it is not for directories that the default Disk has used.
+// OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The log begins a
+// new file after segmentBytes; 0 means 16 MiB.
+//
+// Do not use OpenLog on a directory that the default Disk has used. The default Disk keeps raft's term and vote
+// in a bbolt file, but this log stores them itself, and reads no bbolt files.
 func OpenLog(files vfs.FS, dir string, segmentBytes int64) (Log, error) {
 	return raftlog.OpenWAL(files, dir, segmentBytes)
 }

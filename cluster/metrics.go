@@ -7,14 +7,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftmetrics"
 )
 
-// UnansweredKeys returns how many keys this node has requested from leaders whose answers were
-// lost. It is an upper bound of the keys lost this way. KeyspaceStats.Lost may not include
-// them.
+// UnansweredKeys returns how many keys this node has requested from a leader without getting an answer. The
+// leader may have handed out those keys, and then nobody has received them. So the result is an upper bound of
+// the keys that were lost in this way. KeyspaceStats.Lost may not include these keys.
 func (n *Node) UnansweredKeys() uint64 { return n.router.Unanswered() }
 
-// BridgeRaftMetrics registers the measurements of hashicorp/raft and raft-boltdb. These
-// libraries report to a single receiver per process, the last one set. So call it before Open,
-// and only in a process that runs one node.
+// BridgeRaftMetrics registers the metrics of hashicorp/raft and raft-boltdb with a Prometheus registry. These
+// libraries send their metrics to one global receiver per process, which this function replaces. So call it
+// before Open, and only in a process that runs one node.
 func BridgeRaftMetrics(registry prometheus.Registerer) error {
 	return raftmetrics.Register(registry)
 }

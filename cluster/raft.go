@@ -50,9 +50,10 @@ func (n *Node) startRaft() error {
 		return fmt.Errorf("log: %w", err)
 	}
 
-	// While a node that reuses an id catches up, old member lists give it the vote of the earlier
-	// member. It must not use that vote. Restrict keeps it out of elections. But if a list makes it
-	// the only voter, it could elect itself, so HideSoleVote shows raft that list without the vote.
+	// A new node can reuse the id of a removed member. While the node catches up, it replays old member lists in
+	// which that id is a voter, but it must not vote in the removed member's place. Restrict keeps the node out
+	// of elections. If an old list has that id as the only voter, the node could still elect itself. So
+	// HideSoleVote shows raft such a list with the node as a non-voter.
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,
@@ -171,9 +172,9 @@ func (n *Node) raftSnapshots() raft.SnapshotStore {
 	return snapshots
 }
 
-// supportsCandidate reports whether this node may vote for a candidate whose log ends at last. It may not if
-// the candidate lacks entries that this node has applied, or if this node has joined under an id that its
-// state still lists with another disk id.
+// supportsCandidate reports whether this node may vote for a candidate whose log ends at last. The node must not
+// vote if the candidate lacks entries that this node has applied. Nor may it vote if it has joined under the id
+// of an earlier member, and its state still lists that member's data directory for the id.
 func (n *Node) supportsCandidate(last raftlog.Position) bool {
 	joins := len(n.cfg.Join) > 0
 	return n.roster.Supports(n.dir.ID, joins, last)

@@ -17,9 +17,9 @@ type Report struct {
 	// DiskFull is also set if writes fail despite free space, as under a quota.
 	DiskFull bool
 
-	// Damage says why it could not read or copy a file of its state; "" if it could. Such a node
-	// stops when it reads damaged rows, and may not be able to start again. The Damage outlasts a
-	// restart, unless the node then finds all its files intact.
+	// Damage is the error that the node got when it tried to read or copy a file of its state, or "" if there was
+	// none. A node with damaged files stops when it reads a damaged row, and may not be able to start again.
+	// Damage stays set after a restart, unless the node then finds all its files intact.
 	Damage string
 	// DamagedRows means that the Damage is in rows that a recovery has kept. The node only serves to
 	// export its links.

@@ -16,10 +16,9 @@ import (
 // ErrNoTokens is the error of Open if Config.OnlyWithTokens keeps the node from starting.
 var ErrNoTokens = errors.New("the cluster does not require tokens")
 
-// Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. It
-// contacts the leader only if the token's id is unknown here. Such calls share one read index,
-// so invalid tokens cannot overload the leader. An error means that this node could not catch
-// up.
+// Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. If this node does not
+// know the token's id, the node catches up with the leader and looks again. Concurrent calls share one request to
+// the leader, so invalid tokens cannot overload it. An error means that this node could not catch up.
 func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
 	return n.tokens.Authenticate(ctx, token)
 }
@@ -30,10 +29,12 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 	return n.tokens.AuthenticateChange(ctx, token)
 }
 
-// WithToken returns a context whose requests fail with ErrRevoked if the token is no longer valid.
-// For changes and keys, the leader makes this check, because it knows every acknowledged revocation.
-// For a read, this node makes it after it has caught up. WithToken does not authenticate: the caller
-// must do that first. For a malformed token it returns ctx, and nothing is checked.
+// WithToken returns a context whose requests fail with ErrRevoked if the token is no longer valid. The leader
+// checks the token for writes and for requests for keys, because the leader knows every acknowledged revocation.
+// For a read, this node checks the token after it has caught up.
+//
+// WithToken does not authenticate the token: the caller must do that first. If the token is malformed, WithToken
+// returns ctx unchanged, and nothing is checked.
 func WithToken(ctx context.Context, token string) context.Context {
 	id, _, ok := fsm.ParseToken(token)
 	if !ok {
@@ -42,16 +43,18 @@ func WithToken(ctx context.Context, token string) context.Context {
 	return writes.WithToken(ctx, id)
 }
 
-// CreateToken creates a token with the terms in op. The node chooses its id and its secret. If the
-// outcome is unknown, the secret is lost: the caller should create another token, and revoke this
-// one if Tokens lists it.
+// CreateToken creates a token with the properties in op, such as its role. The node chooses the token's id and
+// secret. If the outcome is unknown, the token may exist, but its secret is lost. The caller should then create
+// another token, and revoke the first one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, op *pb.CreateToken) (CreatedToken, error) {
 	return n.createToken(ctx, fsm.NewToken(), op, false)
 }
 
-// RegisterToken creates a token whose text the caller has chosen; see fsm.CheckSuppliedToken. If the
-// token exists with the same terms, it succeeds and changes nothing, so the caller can retry it.
-// Otherwise the error is fsm.ErrTokenExists, fsm.ErrTokenRevoked or fsm.ErrTokenExpired.
+// RegisterToken creates a token whose text the caller has chosen; see fsm.CheckSuppliedToken. If that token is
+// already valid and has the properties in op, RegisterToken succeeds and changes nothing, so a retry is safe.
+//
+// If the token exists with other properties, or another token has its id or secret, the error is
+// fsm.ErrTokenExists. If the token is no longer valid, the error is fsm.ErrTokenRevoked or fsm.ErrTokenExpired.
 func (n *Node) RegisterToken(ctx context.Context, text string, op *pb.CreateToken) (CreatedToken, error) {
 	if err := fsm.CheckSuppliedToken(text); err != nil {
 		return CreatedToken{}, fmt.Errorf("%w: %w", ErrRefused, err)
@@ -86,14 +89,17 @@ func (n *Node) Tokens(ctx context.Context, level Level) ([]fsm.IdentifiedToken, 
 	return n.machine.Tokens(), nil
 }
 
-// EndingTokens returns the tokens that an admin should renew or revoke, the first to expire first.
-// They are within a week of their expiry, were valid for two weeks or more, and have no successor
-// with their name. It reads this node's own state, and returns none unless the node requires tokens.
+// EndingTokens returns the tokens that an admin should renew or revoke, ordered by expiry. It lists a token from
+// a week before its expiry until a week after, if the token's lifetime is at least two weeks. It leaves out a
+// token that a newer token with the same name and rights has replaced.
+//
+// EndingTokens reads this node's own state, and returns nothing unless the node requires tokens.
 func (n *Node) EndingTokens() []fsm.IdentifiedToken { return n.tokens.Ending() }
 
-// TokensRequired reports whether requests to this node need a token, because of its own setting
-// or the cluster's. After a start, the node catches up first; unless the request is a change,
-// it waits only briefly.
+// TokensRequired reports whether requests to this node need a token, because of the node's own setting or the
+// cluster's. Just after its start, the node may have to catch up to learn the cluster's setting. Set change if
+// the request changes something: TokensRequired then waits until the node has caught up. Otherwise it normally
+// waits only briefly.
 func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	return n.tokens.Required(ctx, change)
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The state machine queues the events of webhooks. The leader's front end sends them: it calls
-// AwaitLeading, reads the queues from the Machine, and reports each request with
-// RecordDelivery.
+// The state machine queues the events for webhooks, but does not send them. That is the job of the program that
+// runs the leading Node, for example through package httpapi. The program calls AwaitLeading, reads the queues
+// from Node.Machine, sends the events, and records the outcome of each request with RecordDelivery.
 
 // PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op
 // has one.
@@ -42,9 +42,9 @@ func (n *Node) Webhooks(ctx context.Context, level Level) ([]*pb.Webhook, error)
 	return hooks, nil
 }
 
-// RecordDelivery records the outcome of a request to a webhook's receiver. It is not forwarded,
-// so a deposed leader cannot proceed to the next request. After an error, the caller may repeat
-// it.
+// RecordDelivery records the outcome of a request to a webhook's receiver. It works only on the leader, and is
+// not forwarded. So a deposed leader gets an error, and cannot go on to send the next request. After an error,
+// the caller may retry.
 func (n *Node) RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error {
 	return n.upkeep.Propose(ctx, &pb.Command{Op: &pb.Command_RecordDelivery{RecordDelivery: op}})
 }

@@ -53,16 +53,17 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 	return forward.WithRequestID(ctx, id)
 }
 
-// WithRequireLeader is for a caller that can retry at another node. Once a node has had no leader
-// for longer than an election takes, requests with the returned context get ErrNoLeader instead of
-// waiting until their deadline. They still wait on a node that is starting or joining.
+// WithRequireLeader returns a context whose requests fail early if there is no leader. Use it if you can retry at
+// another node. Once this node has had no leader for longer than an election takes, such requests get
+// ErrNoLeader, instead of waiting until their deadline. They still wait on a node that is starting or joining.
 func WithRequireLeader(ctx context.Context) context.Context {
 	return forward.WithRequireLeader(ctx)
 }
 
-// Remembers reports whether this node has an unexpired answer under an idempotency key. A front
-// end asks before it refuses a request because of something that may have changed since the first
-// attempt. Remembers does not catch up first, and reports false if it cannot read the state.
+// Remembers reports whether this node has a stored, unexpired answer for an idempotency key. Call it before you
+// refuse a request because of something that can change over time. If the request is a retry, its first attempt
+// may have succeeded, and the client should get that stored answer. Remembers does not catch up first, and
+// reports false if it cannot read the state.
 func (n *Node) Remembers(key string) bool {
 	// The probe has no fingerprint, so Answered finds any stored answer, and reports it as a
 	// mismatch. Only whether there is one matters here.

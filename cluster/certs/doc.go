@@ -2,9 +2,8 @@
 // their files, and has a small authority that signs them. It opens no connections;
 // package cluster uses it to check peers.
 //
-// A node's certificate carries the URI kgs://node/ID as a subject alternative
-// name. Between nodes that id counts, and host names do not: a node may move to
-// another address, and a certificate for the address alone makes nobody a node.
-// An authority belongs to one cluster: the holder of a node certificate can join
-// the cluster under that id.
+// A node's certificate carries the URI kgs://node/ID as a subject alternative name. Nodes identify each other by
+// that id, and ignore host names. So a node can move to another address, and a certificate that only names an
+// address is not accepted as a node's. Each authority belongs to one cluster, because whoever holds a node
+// certificate from that authority can join the cluster under the certificate's id.
 package certs

@@ -31,9 +31,9 @@ func NodeID(c *x509.Certificate) string {
 	return found
 }
 
-// Verify checks that a chain, the leaf first, leads to one of the roots now, for
-// this use. It returns when the first certificate of that chain expires. It
-// ignores host names.
+// Verify checks that a certificate chain, given with the leaf first, leads to one of the roots and is valid now
+// for the given use. It returns the earliest expiry of any certificate in the verified chain. It ignores host
+// names.
 func Verify(chain []*x509.Certificate, roots *x509.CertPool, use x509.ExtKeyUsage) (expires time.Time, err error) {
 	verified, err := longestChain(chain, roots, use)
 	if err != nil {

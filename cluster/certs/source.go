@@ -40,18 +40,20 @@ type content struct {
 	due           time.Time
 }
 
-// Open reads the files. With a CA the certificate must be good for both ends of
-// a connection of this node, so that a fault shows here and not at each peer.
-// Without a CA, Open ignores node.
+// Open reads and checks the certificate files. If files names a CA, the certificate must belong to the given
+// node, and be valid for both a TLS server and a TLS client. So a wrong certificate causes an error here, and not
+// later at each peer. Without a CA, Open ignores node.
 func Open(files Files, node string) (*Source, error) {
 	s := &Source{files: files, node: node}
 	_, err := s.Reload()
 	return s, err
 }
 
-// OpenSpare is Open without a CA, for a certificate that the caller can do without: it may have
-// expired. Reload still refuses to replace it by an expired one. The Source is usable even
-// after an error: until a Reload succeeds, Current returns nil and both times are the Unix epoch.
+// OpenSpare is like Open without a CA, but for an optional certificate, so it accepts a certificate that has
+// expired. Once a certificate is loaded, Reload refuses to replace it with an expired one.
+//
+// The Source is usable even after an error. Until a Reload succeeds, Current returns nil, and Expires and
+// RenewalDue return the Unix epoch.
 func OpenSpare(cert, key string) (*Source, error) {
 	s := &Source{files: Files{Cert: cert, Key: key}, spare: true}
 	s.current.Store(&content{expires: time.Unix(0, 0), due: time.Unix(0, 0)})
@@ -70,20 +72,19 @@ func (s *Source) Current() (own *tls.Certificate, roots *x509.CertPool) {
 // first.
 func (s *Source) Expires() time.Time { return s.current.Load().expires }
 
-// RenewalDue returns when the current certificate or its CA should be renewed, whichever comes
-// first: 14 days before it expires, or with a third of its lifetime left if that is less. So a
-// certificate for six days is due after four.
+// RenewalDue returns when the current certificate or its CA should be renewed, whichever comes first. A
+// certificate is due 14 days before it expires, or when a third of its lifetime is left, if that is later. For
+// example, a certificate that is valid for six days is due after four.
 func (s *Source) RenewalDue() time.Time { return s.current.Load().due }
 
 // CertFile names the certificate, for messages.
 func (s *Source) CertFile() string { return s.files.Cert }
 
-// Reload reads the files again and reports whether they have changed. After
-// an error, Current stays the same. So a file that is just being written, or a
-// certificate that came without its key, does no harm.
+// Reload reads the files again and reports whether they have changed. After an error, Current keeps returning the
+// previous certificate. So a half-written file, or a new certificate whose key has not arrived yet, does no harm.
 //
-// It compares contents: unlike a modification time, they cannot be the same by
-// chance, and reading three small files now and then costs nothing.
+// Reload compares the contents of the files, because a modification time can stay the same by chance. Reading
+// three small files now and then is cheap.
 func (s *Source) Reload() (changed bool, err error) {
 	s.reading.Lock()
 	defer s.reading.Unlock()
