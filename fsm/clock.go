@@ -17,9 +17,10 @@ import (
 // were the new time. SetClock needs no record of what happened, so an admin can repeat it at any time: it
 // continues where it stopped, or finds nothing to do.
 //
-// Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are
-// deleted only after the clock has moved on for a while, see Txn.DueBy. Returned keys may still
-// leave their quarantine early, and a cluster at its limit of tokens may delete tokens early.
+// Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are deleted only after
+// the clock has moved on for a while, see Txn.DueBy. But a wrong clock can still end the quarantine of
+// returned keys (the wait before they are issued again) too early, and a cluster at its limit of tokens may
+// delete tokens early.
 
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the

@@ -8,11 +8,15 @@
 //
 // # From entry to rows
 //
-// A raft log entry contains a pb.Entry: the commands that arrived while the previous entry was
-// being committed. For each entry, [Machine.Apply]
+// A raft log entry contains a pb.Entry: the commands that arrived while the previous entry was being
+// committed. The entry names its command set, a numbered version of the commands and their effects. It also
+// carries a recent value of the leader's hash chain, a running hash of all writes. Each replica compares that
+// value with its own chain, to detect that its state has diverged.
+//
+// For each entry, [Machine.Apply]
 //
 //  1. stops the state machine if the entry has an unknown command set, or if this
-//     replica's hash chain differs from the proposer's;
+//     replica's hash chain differs from the leader's;
 //  2. advances the replicated clock (the latest time of any entry) to the entry's time;
 //  3. applies each command, unless it is a retry of one that has been applied before;
 //  4. deletes some rows that have expired;
@@ -39,7 +43,7 @@
 // The packages beside these folders serve all commands: they decode an entry, recognize
 // retries, and encode rows and refusals.
 //
-// The module's fsm/cmdset names the command sets: the numbered versions of the commands and their effects.
+// Package fsm/cmdset lists the command sets, and what each of them changed.
 //
 // Package keyspace has the arithmetic of keys, and package refmodel a second, plain
 // implementation of all commands against which the tests compare this one. [Raft] is the only

@@ -6,13 +6,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Nodes cannot tell their first start from the loss of all their disks. If they served in both cases, they
-// would repeat the keys of the lost cluster. So a new cluster is uninitialized until an admin says which case
-// it is: with Initialize, or by restoring a backup.
+// Nodes that start with empty disks cannot tell whether the cluster is new or has lost all its data. If they
+// served after such a loss, they would issue the keys of the lost cluster again. So a new cluster is
+// uninitialized until an admin decides: Initialize confirms that the cluster is new, and a restore continues
+// from a backup.
 //
-// Invariant: the leader of an uninitialized cluster proposes no lease, and no command for which NeedsInit is
-// true. The state machine does not enforce that. If a repair lost the entry with Initialize, the state machine
-// would otherwise drop every later write.
+// Invariant: the leader of an uninitialized cluster proposes no lease of keys, and no command for which
+// NeedsInit is true. The state machine deliberately does not enforce this rule. Suppose that a repair of a
+// damaged log loses the entry with Initialize: a state machine that enforced the rule would drop every later
+// write.
 
 // initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
 func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
@@ -57,11 +59,14 @@ func (m *Machine) Initialized() bool {
 	return state.clusterID != "" && !state.uninitialized
 }
 
-// NeedsInit reports whether the leader of an uninitialized cluster must refuse a client's command.
+// NeedsInit reports whether the leader must refuse a client's command while the cluster is uninitialized. The
+// leader refuses all changes except Initialize, a restore, and these:
 //
-// People may sign in and out meanwhile, so that the web UI can tell them what to do. A node may create an admin
-// token for 'kgs token recover', because an init and a restore need one. And if a recovery has lost the
-// entry with Initialize, the nodes that it left behind may report the keys that they have issued.
+//   - People may sign in and out, so that the web UI can tell them what to do.
+//   - A node may create an admin token for 'kgs token recover', because an init and a restore need an admin
+//     token.
+//   - Nodes that a recovery left behind may report the keys that they issued (BurnKeys). The cluster can be
+//     uninitialized at that point if the recovery lost the log entry with Initialize.
 func NeedsInit(cmd *pb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_Initialize, *pb.Command_RestoreBackup, *pb.Command_BurnKeys:

@@ -18,9 +18,9 @@ func AppendRecord(b []byte, record *pb.IdempotencyRecord) []byte {
 	return append(b, record.ProtoReflect().GetUnknown()...)
 }
 
-// AppendCreated appends the deterministic encoding of what a record keeps of the result of a
-// creation: its log position, its key, and a link with only the time of creation. A retry brings
-// the rest of the link.
+// AppendCreated appends the deterministic encoding of a link creation's result, in the short form that an
+// idempotency record stores. That form has the log index and term, the link's key, and its time of creation.
+// The other fields of the link need not be stored, because a retried request contains them again.
 func AppendCreated(b []byte, result *pb.Result) []byte {
 	b = appendNumber(b, 3, result.Index)
 	b = appendNumber(b, 5, result.Term)

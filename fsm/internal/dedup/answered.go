@@ -11,9 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Answered returns, for each command, the stored answer that Apply would repeat for it at a
-// time in Unix milliseconds, or nil if there is none. It finds answers by idempotency key, or
-// else by request id.
+// Answered looks up which commands are retries, without changing the state. For each command, it returns the
+// stored answer that Apply would repeat at the time now (Unix milliseconds), or nil if there is none. It
+// looks up a command by its idempotency key, or by its request id if it has no idempotency key.
 func Answered(db *store.DB, commands []*pb.Command, now int64, spaces Keyspaces) ([]*pb.Result, error) {
 	// An import asks once per row, nearly always in vain, and one lookup costs much less than a
 	// view.

@@ -16,12 +16,14 @@ type Keyspaces interface {
 	OfLink(key string) (name string, ok bool)
 }
 
-// hasKeysInDoubt reports whether a record answers cmd with keys of a small key space that another history may have
-// issued too. That is so for a record from before a disaster, or from before ClusterState.OverlapReportedAt.
+// hasKeysInDoubt reports whether a stored answer contains keys that another caller may have received too. A
+// retry of cmd must not get such an answer. Keys are in doubt if their key space began small, and the answer
+// was stored before one of two events: the latest disaster (a recovery or restore that may have lost log
+// entries), or a split brain's report of overlapping keys (ClusterState.OverlapReportedAt).
 //
-// For example, n1 stores the answer for Ann, who never receives it. n3 lacks that entry, is recovered, and gives
-// the same keys to Bob. Then n3 is lost, and n1 is recovered. The admin's list has these keys, but does not say
-// that they are Bob's. So Ann's retry must get others.
+// For example, n1 stores the answer for Ann, who never receives it. n3 lacks that entry, is recovered, and
+// gives the same keys to Bob. Then n3 is lost, and n1 is recovered. The admin's list of issued keys has these
+// keys, but does not say that they are Bob's. So Ann's retry must get other keys.
 func hasKeysInDoubt(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, spaces Keyspaces) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {

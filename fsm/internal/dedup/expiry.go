@@ -10,9 +10,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A record stops answering when it expires. It is due for deletion an hour or two later, see
-// Txn.DueBy. Every entry deletes more due records than it can add, which keeps up with any steady
-// rate. When the rate drops, the leader deletes the rest with the command ExpireRecords.
+// An idempotency record no longer answers retries once it has expired. It becomes due for deletion an hour or
+// two later (see Txn.DueBy). Every log entry may delete more due records than it can add, so the deletion
+// keeps up with any steady rate of requests. When the rate drops, too few entries remain for that, and the
+// leader deletes the remaining records with the command ExpireRecords.
 
 // MaxExpire is the most records that ExpireRecords deletes one by one.
 const MaxExpire = 4096

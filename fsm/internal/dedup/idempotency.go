@@ -105,9 +105,12 @@ func (f *Filter) encodeResult(cmd *pb.Command, result *pb.Result) []byte {
 	return encoded
 }
 
-// recordKey returns the key of a command's record. A successful change of a code leaves none,
-// so another request could take its idempotency key, and its retry would be refused. Such
-// changes therefore add their fingerprint to the key.
+// recordKey returns the key under which a command's idempotency record is stored. Normally, that is the
+// client's idempotency key. For a change of a voucher code, recordKey appends the fingerprint of the request.
+//
+// The reason is that a successful change of a code stores no record. Suppose that a redemption with the
+// idempotency key K succeeds, and a different request then stores a record under K. Without the fingerprint,
+// a retry of the redemption would find that record, and be refused as a mismatch.
 func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
 	key := cmd.Idempotency
 	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {
@@ -140,11 +143,13 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
 }
 
-// EstimateReissued sets ClusterState.ReissuedTo, which command sets before 7 did not maintain. Key requests
-// up to that log index are not replayed, because their keys may belong to another caller by now.
+// EstimateReissued sets ClusterState.ReissuedTo, which command sets before 7 did not maintain. If a request
+// for keys was answered at or before that log index, a retry does not get the stored answer, because the keys
+// may belong to another caller by now.
 //
-// The estimate covers each stored record that is so old that its keys may have been returned and left their
-// quarantine. Such a record has expired, but would become valid again if a wrong clock were set back.
+// Returned keys are issued again after a waiting time, the quarantine. So the estimate covers each stored
+// record that is old enough for its keys to have been returned and to have left the quarantine. Such a record
+// has expired, but would become valid again if a wrong clock were set back.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
@@ -246,9 +251,10 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetKeyRequests deletes the idempotency records of the key requests after the log index committed. A
-// recovery calls it: those entries may never have been committed, so the lost nodes may have issued the same
-// keys to other callers.
+// ForgetKeyRequests deletes the idempotency records of all requests for keys whose log index is above
+// committed. The recovery of a cluster from one surviving node calls it. The survivor's entries above that
+// index may never have been committed, so the lost nodes may have issued the same keys to other callers. A
+// retry must therefore get new keys.
 func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {

@@ -7,9 +7,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Exclusion is the value of a row of excluded_keys. It says what was known about the key when
-// it was excluded: later, the other tables no longer tell whether a lease has granted the
-// position or passed over it.
+// Exclusion is the value of a row in excluded_keys, the table of keys that an admin has told the cluster
+// never to issue. It records whether the key may already have been issued when it was excluded. That cannot
+// be worked out later: the other tables show that a lease covered the key's position, but not whether the
+// lease granted the key or skipped it.
 type Exclusion byte
 
 // The values of an Exclusion.
@@ -23,9 +24,10 @@ const (
 // key space has one tier for each key length.
 const ExcludedPrefixSize = 4 + 1
 
-// ExcludedKey returns the key of a row of excluded_keys. id is the id of the key space's first tier, and nth
-// is the number of the excluded key's tier, counted from 0. That tier's own id cannot be used, because a tier
-// has no id until the key space grows to it.
+// ExcludedKey returns the key of a row of excluded_keys. A key space has one tier for each key length. id is
+// the id of the key space's first tier, and nth is the number of the excluded key's tier, counted from 0.
+// That tier's own id cannot be used: an admin can exclude a key of a length to which the key space has not
+// grown yet, and such a tier has no id.
 func ExcludedKey(id uint32, nth int, pos uint64) []byte {
 	key := binary.BigEndian.AppendUint32(make([]byte, 0, ExcludedPrefixSize+8), id)
 	return binary.BigEndian.AppendUint64(append(key, byte(nth)), pos)

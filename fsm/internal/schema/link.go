@@ -22,9 +22,9 @@ func CreatedLink(op *pb.CreateLink, clock int64) *pb.Link {
 	return link
 }
 
-// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds, or
-// Code_OK. A paused link that has expired counts as expired, because it will be deleted like
-// any other.
+// Unusable returns the reason why a link does not redirect at the time now (Unix milliseconds), or Code_OK if
+// it does. A link that is both paused and expired counts as expired, because it will be deleted like any
+// other expired link.
 func Unusable(link *pb.Link, now int64) pb.Code {
 	expired := link.ExpiresAt != 0 && now >= link.ExpiresAt
 	switch {

@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Put records a node's addresses. A node id is tied to one data directory until the node is
-// removed: a node with an emptied directory has lost the votes and log entries that it
-// acknowledged.
+// Put records a node's addresses. A node id is tied to one data directory, so Put refuses a member that comes
+// back with a new or emptied directory: that node has lost the votes and log entries that it acknowledged.
+// The node must be removed before it can join again.
 func Put(tx *txn.Txn, op *pb.PutNode) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a node needs an id")

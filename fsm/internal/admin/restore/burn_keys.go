@@ -34,9 +34,10 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn raises a tier's burn limit in the draft (the new state that is being built) to the planned high-water
-// mark. Afterwards, used_keys covers every position below the limit: it has the backup's rows, and burned
-// rows that fill the gaps between them.
+// burn marks all positions of a tier (the keys of one length) below the planned high-water mark as used, so
+// that their keys are never issued. It changes the draft, the new state that the restore is building.
+// Afterwards, the draft's used_keys covers every position below that mark: it has the backup's rows, and
+// burned rows that fill the gaps between them.
 func (e *edit) burn(planned *plannedSpace) {
 	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -82,10 +83,10 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore adopts the backup's key spaces, this row's positions mean other keys in the new state,
-	// so skip the row. That loses nothing: either the row is a sealed lease (none of its keys was issued), or
-	// the restore will be refused. But a restore without a job must merge the row, as older releases did, or
-	// the hash of the state would differ.
+	// If the restore replaces this cluster's key spaces with the backup's, the row's positions stand for
+	// other keys in the new state, so skip the row. That loses nothing: either the row is a sealed lease
+	// (none of its keys was issued), or the restore will be refused. The exception is a restore without a job
+	// (no BeginRestore). It must merge the row as older releases did, or the hash of the state would differ.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}

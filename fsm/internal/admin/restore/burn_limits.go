@@ -30,9 +30,10 @@ type plannedSpace struct {
 	reached uint64
 }
 
-// continueSpace returns the new row of a tier that this cluster has. The row gets this cluster's high-water
-// mark (the first position that has not been generated) or the backup's, whichever is higher. Keys that
-// remain in a leader's buffer count as lost.
+// continueSpace returns the row that a tier (the keys of one length) will have after the restore. own is this
+// cluster's row, and backed is the backup's row or nil. The new row gets the higher of their two high-water
+// marks (the first position that has not been generated). Keys that remain in a leader's buffer count as
+// lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -67,9 +68,11 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// setBurnLimits adds the tiers in rows to the plan, each with its burn limit: the position below which the
-// restore burns all free keys. For the last tier of a key space, the limit is the known high-water mark plus
-// a safety margin, or the admin's floor if that is higher. If the limit uses up that tier and the key space
+// setBurnLimits adds the tiers in rows to the plan. A tier holds a key space's keys of one length. Each tier
+// gets a burn limit: the restore marks all free keys below that position as used.
+//
+// For the last tier of a key space, the limit is the known high-water mark plus a safety margin, or the
+// minimum that the admin gave (the floor) if that is higher. If the limit uses up that tier and the key space
 // can grow, setBurnLimits adds the next tier.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
@@ -171,9 +174,10 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// For a related backup, the admin compares the reported high-water mark with the position that the
-	// backup's cluster reached. So no key that is issued from now on may lie below the reported value, not
-	// even a spared one.
+	// Suppose that this cluster merges a backup of a lost cluster (see related.go). The admin then compares
+	// the reported high-water mark with the position that the lost cluster reached. So no key below the
+	// reported mark may be issued from now on. If the restore leaves positions below the real mark unused
+	// (spared), report the first of these positions instead.
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

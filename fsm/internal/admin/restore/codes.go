@@ -8,9 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// fillCodes fills the table of voucher codes in the draft. It copies this cluster's rows, and sets aside the
-// backup's rows that add something, for finishCodes to merge. A cluster that adopts the backup's key spaces
-// has issued no voucher codes, so in that case fillCodes just copies the backup's rows.
+// fillCodes writes the table of voucher codes into the new state that the restore is building. Normally, it
+// copies this cluster's rows. If a row of the backup holds something that this cluster lacks, fillCodes
+// stores that row under a temporary key, and finishCodes merges it later.
+//
+// If the restore replaces this cluster's key spaces with the backup's, this cluster has issued no voucher
+// codes. Then fillCodes just copies the backup's rows.
 func (f *filler) fillCodes(t store.Table) error {
 	if f.undone.adopted {
 		return f.copyBackup(t)

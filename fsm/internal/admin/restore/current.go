@@ -26,10 +26,12 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// burnedRow returns the row of used_keys for burned positions up to end. The row records which log entry
-// burned them. If the restore has a job, that is the entry that began the job, because a replica that
-// prepares the restore in the background does not know the final entry yet. Otherwise it is the restore's own
-// entry.
+// burnedRow returns a row of used_keys that marks the positions up to end as burned: their keys are never
+// issued. The row records which log entry burned them.
+//
+// If the restore runs as a job, the row names the entry that began the job, because a replica that prepares
+// the restore in the background does not know the final entry yet. Without a job, the row names the entry
+// with RestoreBackup.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -64,9 +66,10 @@ func (c current) tombstone(link *pb.Link) *pb.Link {
 
 func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= version }
 
-// isBehind reports whether a backup of this cluster is ahead of the log. For a job, that is
-// decided when it starts: staging adds entries, and clients add leases, but neither brings back
-// the entries that were lost.
+// isBehind reports whether the cluster's log is behind the cluster's own backup h, which means that log
+// entries were lost. If the restore runs as a job, isBehind also compares the backup with the log as it was
+// when the job began. Since then, the upload of the backup has added entries and clients have caused leases.
+// The log may therefore seem to have caught up, although the lost entries are still missing.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if c.job.GetNextLease() != 0 && (h.Index >= c.job.Index || h.NextLease > c.job.NextLease) {
 		return true
@@ -94,9 +97,10 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 	return true
 }
 
-// isPristine reports whether this cluster has never issued a key or created a link. The leader
-// returns the keys in its buffer just before it proposes a restore, so in the background only
-// links count.
+// isPristine reports whether this cluster has never issued a key or created a link. While a restore is
+// prepared in the background, isPristine looks only at links. At that time, keys may count as used merely
+// because they wait in the leader's buffer, and the leader returns these keys just before it proposes the
+// restore.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

@@ -45,8 +45,9 @@
 // burn says how far above. If necessary, the new mark lies in the next tier (the keys of the next length).
 //
 // Below the new mark, the restore burns all leased, returned and unused positions. Their keys cannot be
-// issued or returned. Such a key gets a link only if held_keys keeps its lease, if a receipt from before a
-// disaster shows its holder, or if an admin puts a link back.
+// issued or returned. A burned key can still get a link in three cases: the table held_keys shows that the
+// key was leased (see held.go), the caller has a receipt for the key from before a disaster (see below), or
+// an admin puts a link back.
 //
 // One kind of position is not burned. A new leader jumps over some positions, and a restore job leaves these
 // unused, unless another history of the cluster may have issued them (see spare.go).
@@ -73,8 +74,10 @@
 // The rules for floors also apply to a backup of this cluster that is ahead of the cluster's log, see package
 // lostlog.
 //
-// From command set 20 on, such a restore needs no floor. It is a disaster instead, and so is any restore that
-// has a floor: it burns a wide margin, and suspends the small key spaces (package disaster).
+// From command set 20 on, these restores need no floor. They count as a disaster instead, which means that
+// keys may have been issued that the log does not show. So does any restore that has a floor. After a
+// disaster, the restore burns a wide margin, and small key spaces issue no keys until an admin confirms them
+// (package disaster).
 //
 // Suppose that cluster B has adopted a backup of cluster A. B then has the permutations of A's other backups
 // too, which are called related backups. B can merge a related backup at any time, with floors as above. B

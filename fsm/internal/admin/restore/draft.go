@@ -17,9 +17,10 @@ import (
 // errReplanned means that a draft cannot be updated to the current plan.
 var errReplanned = errors.New("the plan of the restore has changed")
 
-// draft is the state after a restore while it is being built. Its rows depend only on the job,
-// the backup and the state of the last update, not on earlier states. So replicas get the same
-// rows, whenever they start.
+// draft is the new state that a restore is building beside the current state. A replica updates its draft
+// repeatedly while the cluster keeps working. The draft's rows depend only on the restore job, the backup,
+// and the cluster's state at the latest update, not on earlier states. So all replicas end up with the same
+// rows, no matter when each began its draft.
 type draft struct {
 	rows *store.Draft
 

@@ -18,9 +18,10 @@ type Estimate struct {
 	LostLog bool // changes that followed the backup are unknown
 }
 
-// NewEstimate plans a restore job from two headers: now describes the cluster, and h the
-// backup. It returns a refusal if the restore would be refused. The restore can still be
-// refused for reasons that the headers do not show.
+// NewEstimate predicts the effect of a restore from two backup headers, without reading any rows. now
+// describes the cluster as it is, and h is the header of the backup to restore. NewEstimate returns a refusal
+// if the headers show that the restore would be refused. The real restore can still be refused for other
+// reasons.
 func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Result) {
 	state := &pb.ClusterState{
 		ClusterId:    now.ClusterId,
@@ -79,9 +80,10 @@ func (p *plan) costs() []burn.Cost {
 	return burn.Compare(before, after, p.suspended)
 }
 
-// withStandInSecrets returns copies of the rows of a header, which has no secrets. All secrets
-// derive from that of the first key space, and the millisecond of its creation identifies it
-// well enough for an estimate.
+// withStandInSecrets returns copies of the key spaces in a backup's header, with made-up secrets. The plan
+// compares secrets to tell whether two clusters have the same key spaces, but a header omits the secrets. All
+// real secrets derive from the secret of the first key space. So the creation time of that key space, in
+// milliseconds, is a good enough substitute for an estimate.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

@@ -14,9 +14,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore keeps the exclusions of both the cluster and the backup. If both have a key, the
-// cluster's row wins. A cluster that adopts a backup has no exclusions, because their positions
-// would be those of other permutations.
+// An exclusion is a key that an admin has told the cluster never to issue. A restore keeps the exclusions of
+// both the cluster and the backup. If both exclude the same key, the cluster's row wins. A cluster that has
+// exclusions may not replace its key spaces with the backup's: exclusions are stored as positions, which
+// would then stand for other keys.
 
 // tierID identifies a tier (the keys of one length) as the rows of excluded_keys do.
 type tierID struct {
@@ -70,9 +71,10 @@ func (e *edit) followExcluded(t store.Table, key []byte) {
 	}
 }
 
-// passExclusions raises the burn limits of a plan above the excluded keys that lost leases may have
-// passed over. The plan was made from the start of the backup, which has only the number of those
-// keys. The draft has their positions.
+// passExclusions recomputes the plan's burn limits (the positions below which all keys become used) from the
+// exact positions of the excluded keys. Leases skip excluded keys, so a lease that was lost may have reached
+// further than its size suggests. The first plan was made from the start of the backup, which has only the
+// number of excluded keys. The draft of the new state has their positions.
 func (d *draft) passExclusions(p *plan) {
 	if p.exclusions != nil || len(d.excluded) == 0 || !p.now.uses(cmdset.PassedKeys) {
 		return
@@ -158,9 +160,10 @@ func (e *edit) recountExclusions(tiers []*plannedSpace) {
 	}
 }
 
-// countClaimed returns how many of the excluded positions above the high-water mark are used,
-// because one side of a merge has claimed them for aliases. Writes wait meanwhile, so it scans
-// the table that has fewer rows there.
+// countClaimed counts the positions above a tier's high-water mark that are both excluded and used. This
+// overlap arises in a merge, for example if the cluster excluded a key that is an alias in the backup.
+// excluded is the number of excluded positions above the mark. Writes wait during the count, so countClaimed
+// scans whichever of excluded_keys and used_keys has fewer rows in that range.
 func (e *edit) countClaimed(id tierID, row *pb.Keyspace, excluded uint64) (n uint64) {
 	count := func(t store.Table, key []byte) bool {
 		if _, ok := e.rows.Get(t, key); ok {

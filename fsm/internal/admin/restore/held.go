@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Callers may have printed keys that have no link yet. The restore blocks them in used_keys
-// like all others, so they never become unused. But it copies their leases to held_keys, which
-// lets each still get its first link.
+// A caller may have taken a key and printed it, without creating its link yet. A restore burns that key in
+// used_keys like all others, so the key is never issued again. But the restore also copies the key's lease to
+// the table held_keys, so that the caller can still create the key's first link.
 
 // keepsLeases reports whether the current links and tombstones show which keys have had a link.
 func (p *plan) keepsLeases() bool {

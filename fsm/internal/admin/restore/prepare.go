@@ -34,10 +34,11 @@ func (p *preparation) close() {
 	*p = preparation{}
 }
 
-// Prepare builds the draft of the running job, or updates it with the changes since the
-// previous call. It returns roughly how many rows it has read. Now and then it calls progress
-// with an estimate from 0 to 99, and stops if that returns an error. After an error, the next
-// call starts over.
+// Prepare builds the draft (the restored state) of the running job in the background. If the draft exists,
+// Prepare adds the changes since the previous call. It returns roughly how many rows it read.
+//
+// Now and then Prepare calls progress with an estimate from 0 to 99, and stops if progress returns an error.
+// After an error, the next call starts over.
 func (r *Restorer) Prepare(progress func(percent int) error) (rows int, err error) {
 	p := r.takePreparation()
 	if p == nil {

@@ -13,9 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// undone selects the idempotency records that a restore drops. They belong to changes of links
-// and domains that the restore undoes, or to key spaces that it replaces with those of the
-// backup. A client that repeats such a change wants it to be made again.
+// undone selects the idempotency records that a restore drops: the records of changes that the restore
+// undoes. These are changes to links and domains, and to key spaces that the backup's key spaces replace.
+//
+// For example, a client created a link after the backup was taken, and the restore removes the link. If the
+// client retries, it should get the link created again, not the stored answer.
 type undone struct {
 	adopted     bool   // all key spaces come from the backup
 	after       uint64 // changes after this log index are undone

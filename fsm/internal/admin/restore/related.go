@@ -12,10 +12,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A backup is related to this cluster if both have the same first key space, with the same
-// secret. That is so for all backups of a lost cluster, once a new one has adopted one of them.
-// The positions of both sides then mean the same keys, so the restore merges them like a backup
-// that is ahead of the log.
+// A backup is related to this cluster if both have the same first key space, with the same secret. For
+// example, cluster A is lost, and a new cluster B restores one of A's backups. All other backups of A are
+// then related to B.
+//
+// A position stands for the same key in the cluster and in a related backup. So the restore can merge the
+// two, as it does when the cluster's own backup is newer than the cluster's log.
 
 // mustMerge reports whether a backup with these key spaces is related, and adopting it would
 // forget something.

@@ -9,14 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// After a split brain, the loser reports the keys that it may have issued, and the winner burns them. A
-// restore keeps the reported keys of both the cluster and the backup.
+// After a split brain, the losing cluster reports the keys that it may have issued, and the winning cluster
+// burns them (marks them as used). A restore keeps the reported keys of both the cluster and the backup.
 //
 // If the cluster or the backup has already burned a reported key, the key lies below the new high-water mark
-// and needs nothing more. But a reported key waits to be burned while its tier (the keys of one length) does
-// not exist yet, or is still searching the links for aliases. For example, the cluster has a report about a
-// key space that only the backup has. After the restore, such a tier repeats the search for aliases, and the
-// end of the search burns the reported keys.
+// and needs nothing more. But a reported key cannot be burned while its tier (the keys of one length) does
+// not exist, or while a new tier is still searching the links for aliases that look like its keys. For
+// example, the cluster has a report about a key space that only the backup has. After the restore, such a
+// tier repeats the search for aliases, and burns the reported keys when the search ends.
 
 // finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {

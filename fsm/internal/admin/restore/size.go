@@ -16,12 +16,13 @@ const (
 	compactionFactor = 2
 )
 
-// Size estimates the disk space of the state after a restore: the rows of the backup, and those that
-// the cluster adds. It reads the cluster's rows, because the size of its files omits those in memory,
-// and says nothing about tombstones.
+// Size estimates the disk space of the state after a restore: the rows of the backup, plus the rows that the
+// restore keeps from the cluster. Size reads the cluster's rows instead of measuring the store's files. The
+// files omit rows that are still in memory, and do not tell how many links will become tombstones.
 //
-// Where a restore merges a table, Size assumes that the cluster has all rows of the backup. That is
-// true of its own backups, and a new cluster has nothing to add.
+// For a table that the restore merges, Size assumes that the cluster already has all rows of the backup. That
+// is true if the backup is the cluster's own. It is false for a new cluster, but a new cluster has no rows to
+// add.
 func Size(db *store.DB, b backup.Info) (int64, error) {
 	view, err := db.View()
 	if err != nil {

@@ -12,19 +12,27 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A new leader jumps: it skips some positions before it leases keys. If a restore job restores this cluster's
-// own backup, it spares the skipped keys, because the log shows that nobody ever had them. The draft first
-// burns them like all other keys, and the entry that completes the job frees them again. For a related
-// backup, the job spares only the skipped keys above the safety margin. A suspended key space that is
-// nearly used up keeps some of its unused keys in the same way.
+// A restore burns (marks as used) the free keys below the new high-water mark. It spares some of them, which
+// means that they stay unused:
+//
+//   - A new leader skips some positions before it leases keys. If a restore job restores this cluster's own
+//     backup, it spares the skipped keys, because the log shows that nobody ever had them.
+//   - If the backup is from another cluster with the same key spaces (see related.go), the job spares only
+//     the skipped keys above the safety margin.
+//   - If the restore suspends a key space and would nearly use it up, it spares some of that key space's
+//     unused keys (see disaster.Cap).
+//
+// The restore first burns the spared keys like all others, and the log entry that completes it frees them
+// again.
 
 // maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// maySpare reports whether the skipped keys of a tier (the keys of one length) may stay unused. They may,
-// unless something suggests that keys were issued outside this log, such as a floor from the admin or a
-// backup that is ahead of the log.
+// maySpare reports whether the restore may leave unused the keys that new leaders skipped in a tier (the keys
+// of one length). The log shows that nobody got these keys. So the answer is yes, unless there is a sign that
+// keys were issued outside this log: for example, the admin asks to burn all keys below a position (a floor),
+// or the backup is newer than the log.
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&

@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Complete applies RestoreBackup. It decides whether the backup can be restored, and counts
-// what the restore changes. If it succeeds, Pending becomes true. It waits for a running
-// Prepare, which is faster than starting over.
+// Complete applies the command RestoreBackup. It decides whether the backup can be restored, and counts what
+// the restore changes. If Complete succeeds, Pending becomes true. If Prepare is building the new state in
+// the background, Complete waits for it, which is faster than building that state from scratch.
 func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 	job := r.running()
 	switch {

@@ -39,10 +39,11 @@ func Revoked(view *store.View) (all []*pb.RevokedToken, err error) {
 	return all, nil
 }
 
-// RestoreRevoked revokes the tokens that a backup lists, and remembers them.
+// RestoreRevoked revokes the tokens that a backup lists as revoked, and records them in ended_tokens so that
+// nobody can register them again.
 //
-// It revokes even the last admin token, for example one that a new cluster has registered from the settings
-// of its nodes. The leader then creates another.
+// It revokes even the cluster's last admin token, for example a token that a new cluster registered from its
+// nodes' settings. The leader then creates a new admin token.
 func (t *Table) RestoreRevoked(listed []*pb.RevokedToken) {
 	if !t.tx.Uses(cmdset.RestoredRevocations) || len(listed) == 0 {
 		return

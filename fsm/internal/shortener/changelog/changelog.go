@@ -13,10 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID is the position of a link's change in the log. It is the same on every node: the index of
-// the log entry and the number of the change within the entry, from 0. The last change of an
-// entry has no number, so its ID, which is just the index, also stands for everything up to
-// that entry.
+// ID is the position of a link's change in the raft log, and is the same on every node. It consists of the
+// index of the log entry and the number of the change within that entry, from 0. The last change of an entry
+// has no number. For example, three changes in entry 42 have the IDs 42-0, 42-1 and 42. So a bare index also
+// stands for all changes up to and including that entry.
 type ID struct {
 	Index uint64
 	N     uint32 // lastChange if it has no number
@@ -78,12 +78,13 @@ type Change struct {
 	Link *pb.Link
 }
 
-// Log keeps the latest changes of links in memory for watchers. A slow reader never blocks the
-// applying goroutine. If the changes that it needs next have been dropped, it gets ErrGone.
+// Log keeps the latest changes of links in memory for watchers. A slow watcher never blocks the goroutine
+// that applies log entries. Instead, Log drops the oldest changes, and a watcher that still needs them gets
+// ErrGone.
 //
-// The applying goroutine appends changes to chunks of bytes without holding the lock. Publish
-// makes them visible to readers, once per call of Apply, after the commit. Published bytes
-// never change.
+// The applying goroutine appends changes to chunks of bytes without holding the lock. Publish then makes the
+// changes visible to watchers. It runs once per call of Machine.Apply, after the store has committed the
+// batch. Published bytes never change.
 type Log struct {
 	chunk, keep int // size of a chunk in bytes, number of chunks kept
 

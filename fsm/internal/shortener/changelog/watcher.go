@@ -18,10 +18,11 @@ type Watcher struct {
 	at    int    // offset in it
 }
 
-// Watch returns a Watcher that reads every change after the given one, once and in the order of
-// the log. With the zero ID it starts with the next change. It returns ErrGone if this node
-// does not have all of these changes: a node has only the latest ones, and only those since it
-// started or its state was replaced.
+// Watch returns a Watcher that reads every change after the ID after, exactly once and in log order. With the
+// zero ID, the Watcher starts at the next change.
+//
+// Watch returns ErrGone if this node lacks some of the requested changes. A node keeps only the latest
+// changes, and none from before it started or before its state was replaced.
 func (c *Log) Watch(after ID) (*Watcher, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

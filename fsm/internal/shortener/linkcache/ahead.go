@@ -49,10 +49,12 @@ type Scan func(from []byte, visit func(key, row []byte) bool) error
 // Count returns the number of existing links.
 type Count func() (uint64, error)
 
-// ReadAhead counts a miss of an existing link. If all links fit into the cache, every few misses
-// load the next links in the order of their keys. So links that are followed only once, like those
-// of a mailing, are soon hits as well, and a node without visitors loads nothing. If they do not
-// fit, too few of the loaded links would be followed to repay the scan.
+// ReadAhead is called when a lookup misses the cache although the link exists. After every few such misses,
+// it loads the next links in key order into the cache. So even links that are visited only once, such as the
+// links of a mailing, soon become hits. A node without visitors has no misses, and loads nothing.
+//
+// ReadAhead loads links only if all links fit into the cache. Otherwise too few of the loaded links would be
+// visited to justify the scan.
 func (c *Cache) ReadAhead(count Count, scan Scan) error {
 	a := &c.ahead
 	if a.stopped.Load() || a.misses.Add(1) < stepMisses || !a.stepping.TryLock() {

@@ -11,20 +11,21 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Cache holds the encoded rows of links. A hit takes a tenth of the time of a lookup in the
-// store. The cache takes memory as rows arrive, up to its limit. Its rows contain no pointers,
-// so they cost the garbage collector no time. The zero value is ready to use.
+// Cache holds the encoded rows of links. A hit takes a tenth of the time of a lookup in the store. The cache
+// takes memory as rows arrive, up to its limit. Its rows contain no pointers, so they cost the garbage
+// collector no time. The zero value is ready to use.
 //
-// The cache never serves a row that differs from the store. The applying goroutine ensures
-// this: before it changes a row in the store it calls Forget or ForgetAll, and once the change
-// is visible it calls Settle. In between, Put accepts nothing. A reader that misses gets the
-// cache's version before it reads the store; Put ignores its row if the version has changed
-// since, because the row may have changed as well. So a hit is never older than what another
-// reader has found in the store, and after a change has been acknowledged no reader sees the
-// old row.
+// The cache never serves a row that differs from the store. Two rules ensure this:
 //
-// The cache only holds rows of existing links. Creating a link therefore needs no call of
-// Forget: the cache had no row for it.
+//   - The goroutine that applies log entries calls Forget or ForgetAll before it changes a row in the store,
+//     and Settle once the change is visible. In between, Put accepts nothing.
+//   - After a miss, a reader gets the cache's version, reads the row from the store, and passes both to Put.
+//     If the version has changed meanwhile, the row may be outdated, and Put ignores it.
+//
+// So a hit is never older than what another reader has found in the store, and no reader sees the old row
+// after a change has been acknowledged.
+//
+// The cache holds only rows of existing links. Creating a link therefore needs no call of Forget.
 type Cache struct {
 	version atomic.Uint64 // odd while links change
 	limit   atomic.Int64  // bytes; 0: defaultLimit

@@ -21,11 +21,11 @@ type shard struct {
 	hits, misses uint64
 }
 
-// rows stores entries in chunks, and finds them by the hash of their key. Of two keys with the
-// same hash, it keeps the later one.
+// rows stores the entries of one cache shard in chunks of bytes, and finds an entry by the hash of its key.
+// If two keys have the same hash, the newer entry replaces the older.
 //
-// It replaces entries by the CLOCK algorithm: when there is no room, a hand moves to the next
-// chunk, and evicts the entries that have not been read since its last visit.
+// Eviction uses the CLOCK algorithm: when there is no room, the clock hand moves to the next chunk, and
+// evicts the entries there that nobody has read since the hand last passed.
 type rows struct {
 	at     map[uint32]uint32 // by hash: chunk*chunkSize + offset
 	chunks [][]byte
@@ -107,9 +107,10 @@ func (r *rows) fits(size int) bool {
 	return len(r.chunks) > 0 && len(r.chunks[r.head])+size <= chunkSize
 }
 
-// makeRoom moves the head to a new or a swept chunk. While dropped entries take half of the
-// space, it reuses that. Otherwise a single link that changes all the time would fill the
-// cache.
+// makeRoom chooses the chunk that gets new entries (head). Normally, it allocates a new chunk, or evicts
+// entries from an existing chunk if the shard is full. But if dropped entries take up more than half of the
+// space, makeRoom compacts an existing chunk without evicting anything. Otherwise a single link that changes
+// all the time would fill the cache with its outdated copies.
 func (r *rows) makeRoom(limit int64) {
 	sparse := r.used < int64(len(r.chunks))*chunkSize/2
 	switch {

@@ -45,9 +45,9 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	return &pb.Result{Key: key, Link: link}
 }
 
-// linkFor returns the link that a command is about. It refuses the command if as is not its
-// owner, or if the command was meant for another version of the link. "" and nil are no
-// conditions.
+// linkFor returns the link that a command wants to change, or a refusal. It refuses if the link does not
+// exist, if the link has an owner other than as, or if the link's version is not *version. An empty as skips
+// the check of the owner, and a nil version skips the check of the version.
 func (t *Table) linkFor(key, as string, version *uint64) (*pb.Link, *pb.Result) {
 	link := t.tx.Link(key)
 	switch {

@@ -68,10 +68,13 @@ func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 	return next
 }
 
-// restamped returns a copy of the link in which timestamps later than now are now, or nil if
-// there are none. An expiry time that was set as a date stays the same. One that was set as a
-// TTL moves with the timestamp. The row does not say which of the two it was, but the
-// milliseconds do: TTLs and dates are whole seconds, and timestamps are not.
+// restamped repairs a link that was written while the clock was ahead. It returns a copy in which CreatedAt
+// and UpdatedAt are no later than now, or nil if neither needs a change.
+//
+// An expiry that was given as a date stays the same. An expiry that was given as a TTL moves back with its
+// timestamp. The row does not record which of the two was given, but the milliseconds show it, because
+// clients give TTLs and dates in whole seconds. For example, if a link was created at 10:00:00.123, an expiry
+// at 11:00:00.123 came from a TTL, and an expiry at 11:00:00.000 from a date.
 func restamped(link *pb.Link, now int64) *pb.Link {
 	if link.DeletedAt != 0 || link.CreatedAt <= now && link.UpdatedAt <= now {
 		return nil

@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Redirect rules and the hash of a password are part of a link's row. Front ends interpret
-// them; the state machine only bounds their size, so that the largest link still fits into the
-// link cache and into a chunk of the change log.
+// A link's row contains its redirect rules and the hash of its password. Only the HTTP layer interprets these
+// fields. The state machine just limits their size, so that the largest link still fits into the link cache
+// and into a chunk of the change log.
 const (
 	// MaxRules is the number of redirect rules that a link can have.
 	MaxRules = 32

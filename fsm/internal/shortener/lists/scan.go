@@ -7,10 +7,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A list in another order than by key looks up each link, which takes 20 to 40 times as long as
-// reading it in a scan by key. But it can stop once it has enough links, and a scan cannot. So a
-// caller first reads in order, and changes to a scan when Progress advises it. It sorts what the
-// scan finds, and a Window spares it the links that it does not need.
+// There are two ways to search the links in an order other than by key, such as newest first:
+//
+//   - Follow the index of that order, and look up each link. A lookup takes 20 to 40 times as long as reading
+//     the link in a scan, but the search can stop once it has enough matches.
+//   - Scan all links by key, and sort the matches. This search cannot stop early.
+//
+// So a caller starts with the index, and switches to a scan when Progress advises it. During the scan, the
+// caller passes a Window, so that pages omit the links outside the part of the order that it still needs.
 const (
 	// linksPerLookup limits the lookups to about a third of the time of a scan.
 	linksPerLookup = 100

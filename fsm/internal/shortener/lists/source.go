@@ -175,9 +175,12 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	return l.eachInDomain(s, from, visit)
 }
 
-// eachMerged is each for a revised list and its rest. The rest also has the links of the
-// revised list, at a later position, where isAt sorts them out. So all pages together read each
-// link at most twice.
+// eachMerged implements each for an index that omits some links (see revised). It merges the index with
+// s.rest, which supplies the omitted links. For example, the index by time of edit has only edited links, and
+// s.rest has all links by time of creation.
+//
+// So an edited link appears twice, and the caller uses isAt to drop the second appearance. All pages together
+// read each link at most twice.
 func (l *listing) eachMerged(s source, from string, visit candidate) error {
 	more := true
 	relay := func(position, key, row []byte) bool {

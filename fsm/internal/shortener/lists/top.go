@@ -23,10 +23,13 @@ type ranking struct {
 	most    uint64          // the visits that it can have
 }
 
-// rank needs no index for each range, which every visit would have to update. It goes through
-// the links by their visits of all time, which no range exceeds, and stops once those are too
-// few for a place (Fagin's threshold algorithm). If that takes too many links, as after an
-// import or a mailing, it scans the table of visits.
+// rank finds the links with the most visits in a time range. There is no index for each range, because every
+// visit would have to update it. Instead, rank goes through the links by their all-time visits, in descending
+// order (Fagin's threshold algorithm). For example, if the last of the top ten so far has 500 visits in the
+// range, rank stops at the first link with at most 500 visits of all time.
+//
+// If that takes more than maxRanked links, as it can after an import or a mailing, rank scans the table of
+// visits instead.
 func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter) (VisitsPage, error) {
 	r := &ranking{VisitsQuery: q, counter: counter, seen: map[string]bool{}, least: 1}
 	if decided, err := l.offerMostVisited(r, s); decided || err != nil {
@@ -41,9 +44,9 @@ func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter)
 	return VisitsPage{Links: r.top}, nil
 }
 
-// offerMostVisited offers the first links of a list by visits, and reports whether no other
-// link can have a place. The list has their totals, so only a link that gets a place needs to
-// be read.
+// offerMostVisited adds links to the ranking r, in descending order of their all-time visits. decided is true
+// if no remaining link can enter the ranking, and false if the search gave up before that. The index contains
+// each link's all-time total, so the link itself is only read if it has enough visits to enter the ranking.
 func (l *listing) offerMostVisited(r *ranking, s source) (decided bool, err error) {
 	prefix := string(s.index.appendPrefix(nil, l.Domain, s.name))
 	decided = true
@@ -94,9 +97,10 @@ func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool,
 	return stopped, cmp.Or(err, failed)
 }
 
-// eachVisited visits the rows of visits in a range of IDs. Unless most links have the tag, it
-// looks up only the rows of its links, which may be empty. Otherwise the time would go to
-// busier links that cannot have a place.
+// eachVisited calls visit with the rows of link_visits in a range of link IDs. Without a tag, or if most
+// links have the tag, it scans all these rows. For a rarer tag, it looks up only the rows of the tag's links,
+// and passes an empty row for a link without visits. A scan would then waste its time on busier links that
+// lack the tag.
 func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
 	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
 	links, failed := l.tagCount(counts, l.Domain, tag)

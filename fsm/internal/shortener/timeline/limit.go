@@ -5,12 +5,14 @@ import (
 	"slices"
 )
 
-// Room limits the number of names of one kind. If there are more, their counts lose that of the
-// most frequent name without room. So frequent names displace rare ones, no matter which came
-// first (Misra and Gries, 1982; for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
+// Room limits how many names of one kind are counted, such as the referrers of a day. At most Names names are
+// kept. If there are more, the highest count that does not fit is subtracted from the counts, and names that
+// reach 0 are dropped. So frequent names displace rare names, no matter which came first (Misra and Gries,
+// 1982; for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
 //
-// The Leading names are exempt, so a name is exact if it was among them whenever room ran out.
-// No name loses more than one in Names-Leading+1 of all visits.
+// Nothing is subtracted from the highest counts; Leading says how many are exempt. For example, with Names 3
+// and Leading 1, the counts 9, 5, 4, 2 become 9, 3, 2, 0. So a count is exact if its name was among the
+// leading names at every trim. No name loses more than 1/(Names-Leading+1) of all visits.
 type Room struct{ Names, Leading int }
 
 // Trim lowers counts until at most r.Names are above 0. Of equal counts, the earlier one leads.
@@ -29,12 +31,13 @@ func (r Room) Trim(counts []uint64) {
 	}
 }
 
-// Limited returns t without negative counts, and with the referrers, browsers and systems of
-// each day trimmed. Empty names and countries keep their counts.
+// Limited returns t with negative counts removed, and with each day's referrers, browsers and systems trimmed
+// to fit room. The empty name and the countries are never trimmed.
 //
-// The count of a name is never too high, and that lets a sum subtract a link whose names it has
-// displaced: it stops at 0, and the rest comes off the people without a name, who are not
-// stored.
+// A count can become negative when a link's visits are subtracted from the sum of many links. For example,
+// the link has 5 visits from a referrer, but trimming has left only 2 in the sum. Stopping at 0 is correct,
+// because trimming only ever lowers a count: the other 3 visits were already among the visits without a name,
+// which are not stored.
 func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
 		changed = changed || !cells.fit(room.Names)

@@ -1,7 +1,7 @@
-// Package timeline stores when visits happened and where they came from. It counts people (visits without
-// bots) and bots for each quarter of an hour. It counts the countries, referrers, browsers and systems of
-// people for each day in UTC. Every time zone is a whole number of quarters away from UTC, so the quarters
-// add up to the days of any zone.
+// Package timeline stores when visits happened and where they came from. For each quarter of an hour, it
+// counts the visits by people and by bots. For each day in UTC, it counts the countries, referrers, browsers
+// and operating systems of the visits by people. Every time zone differs from UTC by a multiple of 15
+// minutes, so the quarters can be added up to the days of any zone.
 //
 // A [Timeline] stays encoded while it is added to other timelines. An [Archive] keeps the latest days in the
 // row of the timeline's owner, such as a link, and earlier days in separate rows. So a link with few visits
@@ -21,10 +21,13 @@ import (
 // QuartersPerDay is the number of quarters of an hour in a day of UTC.
 const QuartersPerDay = 96
 
-// Timeline is a sequence of days in ascending order. A day is its number since 1970, the length
-// of its cells, and the cells in the order of their keys. A cell is the length of its key, the
-// key, and a count. Numbers are varints. Counts are never 0, and are negative only in a change.
-// No function modifies a Timeline.
+// Timeline is an encoded sequence of days in ascending order, each with its counts of visits:
+//
+//	day   number of days since 1970, length of the cells in bytes, the cells in key order
+//	cell  length of the key, key (see Kind), count
+//
+// Numbers are varints. A count is never 0. It is negative only in a timeline that describes a change, such as
+// subtracting a link from a sum. No function modifies a Timeline.
 type Timeline []byte
 
 // Kind is the first byte of a key, which a name follows. The values are stored. Lower ones

@@ -12,10 +12,11 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A sum holds the visits of all links with one tag or in one domain. It can have a megabyte of history, and
-// adding a link with a dozen visits touches most of the sum's rows. So from command set 12 on, a log entry
-// only appends its change, a tally (the counts) and a timeline, to the sum's backlog. Readers add the backlog
-// to the sum. When the backlog is full, one write of the sum merges all its changes.
+// A sum holds the visits of all links with one tag or in one domain. Its history can take a megabyte in many
+// rows, and adding even a link with a dozen visits changes most of these rows. So from command set 12 on, a
+// log entry does not rewrite the sum. It appends its change (counts and a timeline) to a list of pending
+// changes, the sum's backlog. Readers add the backlog to the sum. When the backlog is full, all its changes
+// are merged into the sum at once.
 
 const (
 	maxBacklog = 512 << 10 // bytes
@@ -63,9 +64,12 @@ func (b *backlog) decode(row []byte) error {
 	return nil
 }
 
-// backlogOf returns the backlog of a sum, or a new one. The room of that is pseudo-random, or
-// sums with similar traffic would all be rewritten by the same entry. Its numbers follow those
-// of earlier ones, so scans meet no deleted rows.
+// backlogOf returns the backlog (the pending changes) of a sum, or a new, empty backlog if the sum has none.
+//
+// A new backlog gets a pseudo-random capacity. Otherwise the backlogs of sums with similar traffic would fill
+// up together, and one log entry would have to rewrite all these sums. A new backlog numbers its changes from
+// the current log index on. These numbers are above those of earlier backlogs, so a scan need not step over
+// deleted rows.
 func (l *Ledger) backlogOf(sum string) (b backlog) {
 	if b, ok := l.backlogs[sum]; ok {
 		return b

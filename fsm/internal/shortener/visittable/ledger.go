@@ -53,9 +53,12 @@ type Ledger struct {
 // New returns a Ledger that has yet to be loaded.
 func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 
-// AddToRow returns an encoded row of link_visits with more visits, and the visits that it had.
-// It replaces add.Timeline with the change of the row's timeline, which also has the names that
-// were displaced.
+// AddToRow adds visits to value, an encoded row of link_visits. It returns the new row, and the row's totals
+// before the addition.
+//
+// AddToRow also sets add.Timeline to the change that it really made to the row's timeline. That change can
+// differ from the input, because a row has limited room for names such as referrers, and new names may
+// displace others.
 func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	if l.tx.Uses(cmdset.VisitDetails) {
 		return l.addToRow(key, value, add)

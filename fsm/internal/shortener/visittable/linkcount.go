@@ -37,9 +37,9 @@ func (c *LinkCounter) Count(link string) (LinkCount, error) {
 	return count, cmp.Or(err, failed)
 }
 
-// CountRow is Count for a link with its row of link_visits. If the row shows that the link has
-// fewer than least visits in the range, it only returns those of all time, which is much
-// faster.
+// CountRow is like Count, but the caller passes the link's row of link_visits as value. If the row shows that
+// the link has fewer than least visits in the range, CountRow fills in only AllTime, which is much faster
+// than an exact count.
 func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCount, error) {
 	own, err := c.skim(value)
 	if err != nil || own.total.Visits < least || !own.needsPast && own.inRange < least {
@@ -72,9 +72,10 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
 }
 
-// MayReach reports false if a row of link_visits certainly has fewer than least visits of all
-// time. It looks only at the first field, which is the total in every row that has one, and so
-// rules out most links at almost no cost.
+// MayReach reports whether an encoded row of link_visits may have at least least visits in total. If it
+// returns false, the row certainly has fewer. MayReach decodes only the row's first field, which is the
+// total, and so rules out most links at almost no cost. If the row starts with another field, it returns
+// true.
 func MayReach(row []byte, least uint64) bool {
 	const visitsField = 1
 	number, kind, n := protowire.ConsumeTag(row)

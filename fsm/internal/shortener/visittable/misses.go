@@ -15,9 +15,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Misses are visits to keys without a link. Each domain counts them in a row of link_visits,
-// under a key that no link has. Before command set 6 there was only ClusterState.Misses, which no
-// backup contains.
+// A miss is a visit to a key that has no link. The misses of each domain are counted in a row of link_visits.
+// That row's key is missPrefix and the domain's name, so it cannot be the key of a link. Before command set
+// 6, misses were counted only in ClusterState.Misses, which no backup contains.
 
 const missPrefix = "\x00"
 

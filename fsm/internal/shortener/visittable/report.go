@@ -38,9 +38,9 @@ type Range struct {
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count
-	// Approximate is the number of earlier visits that may belong to another period or lie on
-	// the other side of an end of the range. For a range WithoutBots, it includes those that
-	// may be bots.
+	// Approximate is the number of visits from before command set 11 that cannot be placed exactly. Only
+	// their day or hour is known, so they may belong to another period, or lie on the other side of the
+	// range's start or end. With Range.WithoutBots, it also includes such old visits that may be from bots.
 	Approximate uint64
 	Details     Details
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file serves command sets before 9, which have no journal of visits. There, each log entry with visits
-// changes several sums (the visits of a tag or a domain). To avoid rewriting each sum, the entry writes all
-// its changes as one row of a ring buffer in visit_sums.
+// This file implements command sets before 9, which have no journal of visits. In these command sets, each
+// log entry with visits changes several sums (the visits of a tag or a domain). To avoid rewriting each sum,
+// the entry writes all its changes as one row of a ring buffer in visit_sums.
 //
-// If a sum has no pending changes, its next change is marked as the first. When the ring wraps around and
-// overwrites that first change, all pending changes of the sum are settled: added to the sum's row.
+// A change waits in the ring until it is settled, which means added to the sum's row. The oldest waiting
+// change of each sum is marked as the first. When the ring wraps around and overwrites a marked change, all
+// waiting changes of that sum are settled together.
 
 const (
 	ringRows = 128

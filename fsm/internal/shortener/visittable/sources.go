@@ -9,9 +9,12 @@ import (
 // SourcesKey is the key of the pb.VisitSources in the table meta. A restore keeps that row.
 var SourcesKey = []byte("visit sources")
 
-// maxSources is the number of sources that are remembered. No clock expires them, so a front
-// end may repeat a batch after any time, unless this many other processes have recorded visits
-// meanwhile.
+// Each process that counts visits is a source, and numbers the batches of visits that it sends. To recognize
+// a retried batch, the journal remembers the latest batch number of each source.
+//
+// maxSources is how many of the most recently active sources the journal remembers. Sources do not expire
+// with time. So a process can safely retry a batch after any delay, unless maxSources other processes have
+// recorded visits meanwhile.
 const maxSources = 256
 
 // Has reports whether a batch has been accepted before.

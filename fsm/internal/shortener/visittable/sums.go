@@ -14,9 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The table visit_sums has a tally for each domain, and for each tag in each domain: the sum of
-// the visits of the links that belong to it now. Package lists builds it like one of its
-// indexes. An entry collects its changes, and writes each sum once.
+// The table visit_sums has a sum for each domain, and for each tag in each domain. A sum adds up the visits
+// of the links that currently have that domain and tag. Package lists builds the table in the background, as
+// it builds its indexes. A log entry collects its changes in memory, and writes each changed sum once.
 
 // Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock
 // cannot expire them. The extra ones leave room for days in the future.

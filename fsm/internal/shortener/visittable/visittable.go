@@ -111,16 +111,17 @@ func (h histogram) moveTo(to histogram, end uint32) {
 	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
 }
 
-// expireHours drops the hours that are no longer kept. It goes by Txn.DueBy, so a clock that is
-// wrong for a moment deletes nothing. For the same reason it leaves room for hours in the
-// future.
+// expireHours drops the hourly counts that are too old to keep. It measures their age by Txn.DueBy, a time
+// that lags behind the clock, so a clock that is briefly wrong deletes nothing. It keeps up to twice the
+// needed number of hours, so that hours that a wrong clock has put in the future do not displace the real
+// ones.
 func (l *Ledger) expireHours(v *pb.Visits) {
 	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }
 
-// A tally is the part of a pb.Visits that can be subtracted again: totals, days, hours and
-// countries. Its arithmetic wraps around, so a tally can be negative. Encoded, it is a sequence
-// of varints, and the concatenation of tallies is their sum.
+// A tally is the part of a pb.Visits that can be subtracted again: the totals, and the counts by day, hour
+// and country. The counts are unsigned and wrap around, so a tally can also hold a negative change. An
+// encoded tally is a sequence of varints. To add encoded tallies, concatenate them: the decoder sums them up.
 
 // The signs for addTally.
 const plus, minus uint64 = 1, 1<<64 - 1

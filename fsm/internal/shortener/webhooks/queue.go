@@ -13,12 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Each webhook has a queue of events in the replicated state. The entry that changes a link
-// also queues the event, and the entry that records its delivery removes it. Package changelog
-// would not do: it holds a few megabytes, and is empty after a restart.
+// Each webhook has a queue of events in the replicated state. The log entry that changes a link also queues
+// the event, and the entry that records the delivery removes the event. Package changelog cannot serve as
+// this queue, because it holds only a few megabytes and is empty after a restart.
 //
-// A full queue drops new events, not old ones. So an abandoned webhook stops adding rows, and
-// the notice of the gap takes the place of the missing events.
+// A full queue drops new events, not old events. So an abandoned webhook stops adding rows. When the queue
+// has room again, it gets a gap notice: an event that stands where the dropped events would have been, and
+// tells the receiver how many are missing.
 
 const (
 	// MaxBacklog and MaxBytes limit the queue of each webhook. Notices may exceed them.
@@ -123,10 +124,12 @@ func (t *Table) discardBacklog(h *webhook) {
 	}
 }
 
-// skipLost skips the sequence numbers that a lost part of the log may have used, because the
-// receiver would ignore events that have them. That part may have skipped numbers itself, so
-// the new ones follow the time in microseconds, which grows faster than any sequence and stays
-// exact in JSON until 2255.
+// skipLost advances a webhook's sequence number after the end of the log was lost. The lost entries may have
+// sent events with the next numbers, and the receiver would ignore new events that repeat these numbers.
+//
+// A fixed step is not enough, because the lost entries may have contained such a step too. So the sequence
+// jumps to the current time in microseconds. That time grows faster than any sequence, and stays exact as a
+// JSON number until the year 2255.
 func (t *Table) skipLost(h *webhook) {
 	if now := uint64(max(t.tx.Time, 0)) * 1000; now > h.Sequence {
 		h.Sequence = now // no higher, so that a later recovery from an older state still skips past it
@@ -135,10 +138,11 @@ func (t *Table) skipLost(h *webhook) {
 	}
 }
 
-// AnnounceRestore tells all receivers that the current entry restores a backup. Webhooks belong
-// to the cluster, like tokens: a restore keeps them, and a backup has none, so a staging
-// cluster never calls the receivers of production. lostLog says that the backup is ahead of the
-// log.
+// AnnounceRestore queues an event for every webhook, which says that the current log entry restores a backup.
+// lostLog means that the backup is newer than the cluster's log, so some log entries were lost.
+//
+// A restore keeps the cluster's webhooks, as it keeps the tokens, and a backup contains no webhooks. So a
+// staging cluster that restores a production backup never calls the receivers of production.
 func (t *Table) AnnounceRestore(backupTime int64, lostLog bool) {
 	for _, h := range t.all {
 		if h.Deleted {

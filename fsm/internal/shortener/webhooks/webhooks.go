@@ -115,9 +115,9 @@ func (t *Table) Publish() {
 	t.unpublished = false
 }
 
-// Published returns the webhooks in the order of their ids, and a channel that is closed when
-// any of them changes. It includes deleted ones that still need a SweepWebhook. The caller must
-// not modify them.
+// Published returns the webhooks in the order of their ids, and a channel that is closed when any webhook
+// changes. The list includes deleted webhooks whose rows SweepWebhook has not removed yet. The caller must
+// not modify the rows.
 func (t *Table) Published() (rows []*pb.Webhook, changed <-chan struct{}) {
 	p := t.published.Load()
 	return p.rows, p.replaced
@@ -274,9 +274,12 @@ func (t *Table) Work(cmd *pb.Command) int {
 	return 0
 }
 
-// Restamp is the part of SetClock that moves timestamps from the future to now. It asks spend
-// before it changes a row. It leaves the queued events as they are, because a receiver may have
-// seen them. The leader ends periods that lie too far ahead.
+// Restamp is the part of SetClock that repairs webhooks after the clock was ahead: it sets their timestamps
+// that lie in the future to now. It calls spend before it changes a row, and skips the row if spend returns
+// false.
+//
+// Restamp does not change queued events, because a receiver may have seen them. Nor does it change the
+// periods over which a webhook collects visits: the leader ends a period that lies too far in the future.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {
