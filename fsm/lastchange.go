@@ -2,9 +2,9 @@ package fsm
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// IsChange reports whether a client would miss the command if it were lost: it changes links,
-// keys or settings, or says that keys were issued. The cluster's own upkeep, its members and
-// counted visits are no changes.
+// IsChange reports whether a client would miss the command if it were lost. That is true of commands that
+// change links, keys or settings, or that record that keys were issued. It is false for the cluster's own
+// maintenance, for changes of membership, and for counting visits.
 func IsChange(cmd *pb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_Lease:

@@ -39,9 +39,9 @@ func (m *Machine) SignReceipt(r Receipt, owner string, dst []byte) []byte {
 	return r.SealOwned(owner, dst, state.secret)
 }
 
-// Link returns a link, even if it has expired. It returns ErrLinkNotFound if there has never
-// been one, ErrLinkDeleted if it was deleted, and ErrLinkExpired if it was removed after it
-// expired.
+// Link returns the link with a key, even if the link has expired. It returns ErrLinkNotFound if the key never
+// had a link, ErrLinkDeleted if somebody deleted the link, and ErrLinkExpired if kgs removed the link some
+// time after it expired.
 func (m *Machine) Link(key string) (*pb.Link, error) {
 	link := &pb.Link{}
 	found, version, err := m.cache.Get(key, link)

@@ -15,8 +15,9 @@ import (
 // recoverCluster continues the cluster with a single node. This node may lack the last entries that the other
 // nodes acknowledged, and those entries may have issued keys. So recoverCluster burns (marks as used) all
 // keys that are unused here or may have been generated since, as a restore of another cluster's backup does.
-// Receipts from before the recovery can no longer return keys, because these may have been returned and issued
-// to another caller.
+//
+// A receipt (a caller's proof that it took some keys) from before the recovery can no longer return keys. The
+// lost entries may already have returned these keys and issued them to another caller.
 //
 // After the first check, recoverCluster must not refuse anything, because no caller waits for the result.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {

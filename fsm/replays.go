@@ -17,15 +17,21 @@ func ReplaysKeys(result *pb.Result) bool {
 	return result.GetReplayed() && len(result.Grants) > 0
 }
 
-// CheckReplay returns the result that the caller of cmd may get. Normally that is the given result. But a
-// retry gets a stored result, whose keys may no longer belong to the caller: some were returned since, the
-// loser of a split brain has reported some (or the generated key of a link), or they are voucher codes that were
-// all revoked. In these cases CheckReplay returns a refusal with the log index of the result. Before the call,
-// this node must have applied everything that was committed before the retry arrived.
+// CheckReplay checks that a stored result may still be given to a client that retries cmd. Normally it
+// returns result unchanged. It returns a refusal instead, with the log index of result, if the keys in the
+// result no longer belong to the client:
 //
-// The refusal for returned or reported keys reuses the error code NOT_RETURNABLE, which these commands never get otherwise.
-// Here it means [ErrKeysReturned]. With a new error code, a front end of an older release would report an
-// internal error, and its clients would retry.
+//   - Some of the keys were returned after the first attempt.
+//   - After a split brain, the losing cluster reported that it may have issued one of the keys too. This also
+//     applies to the generated key of a link.
+//   - The keys are voucher codes, and all of them were revoked.
+//
+// Before the call, this node must have applied everything that was committed before the retry arrived.
+//
+// In the first two cases, the refusal has the error code NOT_RETURNABLE, which here means [ErrKeysReturned].
+// That is unambiguous, because commands that issue keys get this code for no other reason. A new error code
+// would not work: a node of an older release that forwarded the request would report an internal error, and
+// its clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
 	if !result.GetReplayed() {
 		return result, nil

@@ -10,9 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Work estimates how long a command takes to apply in a large state. The unit is the creation
-// of a link, about 40 us with ten million links. Commands with a total of 1,024 in one log
-// entry delay the next entry by about 50 ms at most, see BenchmarkLargestEntries.
+// Work estimates how long a command takes to apply in a large state. One unit is the time to create a link,
+// about 40 us with ten million links. If the commands of a log entry add up to 1,024 units, applying them
+// delays the next entry by at most about 50 ms; see BenchmarkLargestEntries.
 func Work(cmd *pb.Command) int {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:

@@ -7,10 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Wherever commands, results, rows and reads name a link by its "key", they mean its ID. In the
-// default domain the two are the same. In other domains the ID is "~domain/key". The tilde
-// sorts after all characters of keys, so the links of each domain are one range of the table
-// links.
+// Wherever commands, results, rows and reads name a link by its "key", they mean the link's ID. In the
+// default domain, the ID is just the key. In other domains, it is "~domain/key". The tilde sorts after all
+// characters of keys, so the links of each domain form one contiguous range of the table links.
 
 const (
 	// DomainIDPrefix starts the IDs of links outside the default domain.

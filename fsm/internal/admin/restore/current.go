@@ -53,9 +53,9 @@ func (c current) burnedRow(end uint64) *pb.Used {
 	}
 }
 
-// tombstone returns the row for a link that the restore removes. If the restore has a job, the time of
-// deletion is the time of the entry that began the job, as in burnedRow, but never earlier than the link's
-// creation.
+// tombstone returns the row that replaces a link that the restore removes. The tombstone keeps the link's key
+// reserved. If the restore runs as a job, the time of deletion is the time of the entry that began the job
+// (see burnedRow for why), but never earlier than the link's creation.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {
