@@ -13,16 +13,16 @@ import (
 type Applied struct {
 	Index uint64 // of the last applied entry
 	Term  uint64 // of that entry
-	// Chain is a hash over every operation of every entry so far. Replicas at the same index
-	// must have the same chain, no matter how they grouped the entries into batches. It costs
-	// one hash of the entry's own bytes; View.Digest scans all rows instead.
+	// Chain is a running hash of all writes of all entries so far. Replicas at the same index must have the
+	// same chain, no matter how they grouped the entries into batches. Extending the chain is cheap, because
+	// it hashes only the new entry's writes. View.Digest, in contrast, scans all rows.
 	Chain uint64
 }
 
-// next returns the position after one more entry. adds and puts are the hashes of its
-// operations in Pebble's batch encoding (kind, key length, key, value length, value): adds
-// covers the Adds, puts all others. The chain leaves out the term, which is not part of the
-// state.
+// next returns the log position after one more entry, with the chain extended by that entry's writes. adds is
+// the hash of the entry's Batch.Add operations, and puts is the hash of all its other operations. Both hash
+// Pebble's batch encoding (kind, key length, key, value length, value). The chain leaves out the term, which
+// is not part of the state.
 func (a Applied) next(index, term, adds, puts uint64) Applied {
 	var b [32]byte
 	binary.BigEndian.PutUint64(b[:], a.Chain)

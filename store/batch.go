@@ -106,9 +106,11 @@ func (b *Batch) noteAdded(t Table) {
 // hasAdded reports whether a table has rows that reads do not see until they are indexed.
 func (b *Batch) hasAdded(t Table) bool { return b.err == nil && t.isKnown() && b.addedFrom[t] != nil }
 
-// set writes a row to a batch and adds the operation to sum. Adds and other operations have
-// separate sums, each in call order. So the chain does not depend on when the added rows were
-// indexed, which can differ between replicas: one of them may skip the read that triggers it.
+// set writes a row to the Pebble batch to, and adds the operation to the hash sum.
+//
+// Add has one hash and all other operations have another, each in call order. This keeps the hash chain
+// independent of which Pebble batch an added row went to. Replicas can differ in that: a read makes Add
+// switch batches (see index), and one replica may skip that read.
 func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []byte) bool {
 	if !b.isWritable(t) {
 		return false
@@ -137,9 +139,10 @@ func (b *Batch) count(in pebbleBatch, from int, sum *xxhash.Digest) {
 	b.ops++
 }
 
-// index makes the added rows of t visible to reads by merging them into a new indexed batch,
-// below the rows that were put and deleted. This happens at most once per batch; from then on,
-// Add works like Put.
+// index makes the rows that Add wrote to table t visible to reads. Add writes to a Pebble batch without an
+// index, which reads cannot see. So index builds a new indexed batch: first all added rows, then the other
+// writes, which therefore take precedence. This happens at most once per Batch; from then on, Add writes
+// directly to the indexed batch.
 func (b *Batch) index(t Table) {
 	if !b.hasAdded(t) {
 		return
@@ -187,9 +190,9 @@ func (b *Batch) Clear(t Table) {
 	b.cleared = true
 }
 
-// EndEntry closes the current log entry, which owns all writes since the last EndEntry, and
-// extends the chain. index must be greater than the previous one. Gaps are allowed: raft has
-// entries of its own.
+// EndEntry ends the current log entry, and extends the hash chain (see Applied) with all writes since the
+// previous EndEntry. index must be greater than the previous entry's index. It may skip numbers, because some
+// of raft's entries never reach the state machine.
 func (b *Batch) EndEntry(index, term uint64) {
 	if b.err != nil {
 		return
@@ -210,10 +213,12 @@ func (b *Batch) Applied() Applied { return b.applied }
 // Err returns the first error, or nil.
 func (b *Batch) Err() error { return b.err }
 
-// Commit makes all rows and the applied row visible to readers at once. It does not sync: after
-// a crash, the state contains some prefix of the commits, at least up to the last Flush, and
-// raft replays the rest. It blocks while the memtables are full. Without a closed entry it does
-// nothing. After Commit, the batch can only be closed.
+// Commit makes the batch's rows and its log position visible to readers, atomically. It blocks while the
+// memtables are full, and does nothing if EndEntry was never called. After Commit, the batch can only be
+// closed.
+//
+// Commit does not sync. A crash may lose the latest commits, but none from before the last Flush. raft then
+// replays the lost entries.
 func (b *Batch) Commit() error {
 	if b.ops > 0 {
 		b.fail(fmt.Errorf("%w: rows written after the last EndEntry", ErrMisuse))

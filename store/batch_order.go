@@ -52,9 +52,9 @@ type rowWrite struct {
 	deletes    bool
 }
 
-// merge leaves all writes in b.added. It sorts them by key if they are many. The memtable then
-// finds each insert position starting from the previous one, which takes half as long as a
-// search from the top.
+// merge combines the two Pebble batches, b.added and b.pb, into b.added. If there are many writes, it sorts
+// them by key. The memtable can then find each insert position by starting from the previous position, which
+// takes half as long as a search from the top.
 func (b *Batch) merge() error {
 	count := int(b.added.Count() + b.pb.Count())
 	if count < sortFrom || count > sortIndexMask || b.cleared { // a Clear must keep its place among the writes

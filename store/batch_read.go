@@ -79,10 +79,11 @@ func (b *Batch) mayHaveAdded(t Table, key []byte) bool {
 	return !b.s.unflushed.unchangedSince(committed, t, key) && b.addedKeys.mayHave(b.added, b.key)
 }
 
-// keep returns an iterator that is reused for the whole batch; SetOptions makes it see the
-// batch's latest writes. Looking up an absent key takes 1 to 2.6 us this way. Pebble's
-// IndexedBatch.Get takes 5 to 8 us, because it creates an iterator per call and does not use
-// the L6 bloom filters. keep returns nil after an error.
+// keep returns the iterator in *kept, and creates it on first use. It returns nil after an error. The
+// iterator is reused for the whole batch; SetOptions makes it see the batch's latest writes.
+//
+// Looking up an absent key takes 1 to 2.6 us this way. Pebble's IndexedBatch.Get takes 5 to 8 us, because it
+// creates an iterator per call and does not use the L6 bloom filters.
 func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator {
 	if b.err != nil {
 		return nil
@@ -167,11 +168,12 @@ func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to
 // return different numbers.
 func (b *Batch) Passed() int { return b.passed }
 
-// Scan is DB.Scan over the batch and the state below it. fn may read and write the batch; the
+// Scan is like DB.Scan, but also sees the batch's uncommitted writes. fn may read and write the batch; the
 // scan sees the rows as they were when it started.
 //
-// Scanning a queue from the start of its table is cheap, however many rows have been deleted
-// there. Repeating a scan that has found no row up to some key does not reach Pebble at all.
+// The store remembers key ranges that contain only deleted rows (see gaps.go). So a table can serve as a
+// queue: scanning from its start stays cheap, however many rows were deleted there. A scan of a range that is
+// known to be empty does not call Pebble at all.
 func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
 	b.passed = 0
 	b.key = rowKey(rowKey(b.key[:0], t, from), t, to)

@@ -10,11 +10,13 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Checkpoint is a snapshot of the state's files. DB.Restore reads its stream like that of a View.
-// That takes a fifth of the CPU time and half the bytes, because neither side handles single rows.
+// Checkpoint is a snapshot of the state that consists of Pebble's files. WriteTo streams these files, and
+// DB.Restore reads the stream. Compared with the stream of a View, this transfer takes a fifth of the CPU
+// time and half the bytes, because neither the sender nor the receiver handles single rows.
 //
-// It consists of hard links, or of copies if the file system has none. So it can take as much disk
-// space as the state, once compactions have replaced the files. It must be closed before the DB.
+// The files are hard links, or copies if the file system has no hard links. Once compactions have replaced
+// the original files, a Checkpoint can therefore take as much disk space as the state. Close it before the
+// DB.
 type Checkpoint struct {
 	db      *DB
 	s       *state
@@ -24,10 +26,12 @@ type Checkpoint struct {
 	closing sync.Once
 }
 
-// Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile. Only the
-// flush waits on a full disk, or can stop the store. Any other error, here or in WriteTo, becomes the
-// state's Damage, unless the process is only short of disk space, file descriptors or memory. A View
-// may then still be able to read all rows.
+// Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile.
+//
+// The flush behaves like any other: it waits if the disk is full, and stops the store if it fails. An error
+// in a later step, or in Checkpoint.WriteTo, does not stop the store. Instead, [DB.Damage] reports the error
+// from then on, unless the cause was only a lack of disk space, file descriptors or memory. A View may still
+// be able to read all rows of such a state.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {

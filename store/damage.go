@@ -14,14 +14,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A table holds more than rows: a bloom filter, and ranges that were deleted since. Damage there can
-// stop a lookup, a compaction or a Checkpoint, although a scan still finds every row. Rewrite repairs
-// that without a loss. A scan needs a table's index, properties and footer, so damage there counts as
-// that of its rows.
+// A table file of Pebble (an sstable) holds more than rows: it also has a bloom filter and range deletions.
+// Damage in these parts can make a lookup, a compaction or a Checkpoint fail, although a scan still finds
+// every row. Rewrite repairs such damage without losing data. A scan does need the file's index, properties
+// and footer, so damage in those parts counts as damage to the rows.
 
-// Damage returns why a file of the current state could not be read, or nil. The error outlasts a
-// restart. It ends when the state is replaced, or when RecheckDamage finds the files intact. Until
-// then, Checkpoint fails.
+// Damage returns the error with which reading a file of the current state failed, or nil. The store remembers
+// the error across restarts, until the state is replaced or RecheckDamage finds the files intact. As long as
+// Damage returns an error, Checkpoint fails.
 func (db *DB) Damage() error {
 	if s := db.current.Load(); s != nil {
 		return s.damage.Err()
@@ -29,9 +29,12 @@ func (db *DB) Damage() error {
 	return nil
 }
 
-// RecheckDamage reads all files of a state whose Damage is from before Open, and logs the result. If
-// they are intact, as after a loose cable was replaced, the Damage ends. RecheckDamage does nothing
-// for any other state. Reads and writes go on meanwhile. It returns early if ctx ends.
+// RecheckDamage checks whether damage that was recorded before Open still exists. It reads all files of the
+// state, and logs the result. If the files are intact, for example after a loose cable was replaced, Damage
+// no longer reports the old error.
+//
+// RecheckDamage does nothing if no damage was recorded before Open, or after KeepDamage. Reads and writes go
+// on while it runs. It returns early if ctx ends.
 func (db *DB) RecheckDamage(ctx context.Context) {
 	s, err := db.acquire()
 	if err != nil {
@@ -60,9 +63,10 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 	}
 }
 
-// KeepDamage marks a state whose damaged rows nothing can repair, so that the others can be read. Each
-// later Open reports ErrDamagedRows and the cause as its Damage, and acts as with Options.RowsOnly.
-// Otherwise a compaction that is due would read the damage, and Open would fail every time.
+// KeepDamage records that the state has damaged rows that cannot be repaired, so that the intact rows stay
+// readable. Every later Open then acts as if Options.RowsOnly were set, and Damage returns ErrDamagedRows
+// with the cause. Without this record, Open would start any pending compaction, which would read the damaged
+// rows and make Open fail every time.
 func (db *DB) KeepDamage(cause string) error {
 	s, err := db.acquire()
 	if err != nil {
@@ -104,9 +108,9 @@ func (db *DB) UnreadableTables() (tables []Table, err error) {
 	return tables, nil
 }
 
-// CheckFiles reads all blocks of the state's tables. So it finds the damage that can stop a lookup or
-// a compaction, and that a scan passes over. Errors: ErrCorrupt, also for a sector that the disk
-// cannot read, or those of the file system.
+// CheckFiles reads all blocks of the state's table files, and verifies their checksums. So it also finds
+// damage that a scan would not notice, but that can make a lookup or a compaction fail. It returns ErrCorrupt
+// for damage, including a sector that the disk cannot read, or else an error of the file system.
 func (db *DB) CheckFiles() error {
 	s, err := db.acquire()
 	if err != nil {

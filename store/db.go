@@ -136,9 +136,9 @@ func (db *DB) openFirst() (*state, error) {
 	return s, nil
 }
 
-// removeLeftovers removes every state except n. It syncs the directory first: the pointer may
-// have been renamed without being durable yet, and the replaced state must not disappear before
-// it is.
+// removeLeftovers removes every state directory except number n, the current state. It syncs the parent
+// directory first, because the rename that made CURRENT-STATE point to n may not be durable yet. Without the
+// sync, a power loss could leave CURRENT-STATE pointing to a state that was removed.
 func (db *DB) removeLeftovers(n uint64) error {
 	fsys, dir := db.opts.FS, db.opts.Dir
 	states, err := listStates(fsys, dir)
@@ -244,9 +244,9 @@ func (db *DB) retire(s *state) {
 	s.unref()
 }
 
-// removeSlowly removes a directory, and leaves most of the disk's time to the new state, whose caches
-// are cold. Where the file system discards freed blocks, removing a large state takes seconds, and
-// reads wait behind it.
+// removeSlowly removes the directory of a replaced state file by file, with pauses. The pauses leave most of
+// the disk's time to the new state, whose caches are cold. On a file system that discards (trims) freed
+// blocks, removing a large state at once would keep the disk busy for seconds, and reads would have to wait.
 func (db *DB) removeSlowly(dir string) error {
 	const pauseFactor = 4
 

@@ -103,10 +103,10 @@
 // with a map beside it costs the same, so the indexed batch stays. Most lookups of idempotency
 // records and new aliases skip the memtables, see unflushed.go.
 //
-// Pebble steps over deleted rows until it compacts them. A Batch and a Reader remember where
-// they have met many, in any table, and later ones seek past them. So callers can use a table
-// as a queue, and need no cursor. A DB, a View and a Cursor step over them every time, and a
-// large store can keep millions of them.
+// Pebble steps over deleted rows one by one until it compacts them, and a large store can keep millions of
+// them. When a Batch or a Reader meets many deleted rows, in any table, the store remembers their key range,
+// and later Batches and Readers seek past it. So callers can use a table as a queue, and need no cursor. A
+// DB, a View and a Cursor lack this shortcut.
 //
 // Restore writes rows into sorted tables and ingests them: a million take 0.35 s, without memtables
 // or compactions.

@@ -12,12 +12,12 @@ import (
 // flushes them.
 const draftBatch = 1 << 20
 
-// Draft is a new state that is built beside the current one, while that stays in use.
-// Batch.Switch makes it the current state. Until then, its failures affect nothing else, and a
-// crash discards it.
+// Draft is a new state that is built in its own directory, while the current state stays in use. Batch.Switch
+// makes the Draft the current state. Until then, a failure of the Draft does not affect the current state,
+// and a crash discards the Draft.
 //
-// One goroutine at a time may use it. Errors are sticky, as in a Batch. It must be closed
-// before the DB.
+// Only one goroutine at a time may use a Draft. Errors are sticky, as in a Batch. Close the Draft before the
+// DB.
 type Draft struct {
 	db   *DB
 	s    *state // nil after Close or a switch
@@ -177,12 +177,12 @@ func (d *Draft) detach() (s *state) {
 	return s
 }
 
-// Switch is Replace with the rows of a Draft. Its duration depends only on what was written to
-// the Draft since the last Settle. The chain covers the rows of the Draft, no matter how they
-// got there.
+// Switch ends the open log entry and makes the Draft the current state. It is like Replace, but the new rows
+// are already written, so it only has to flush the Draft's writes since the last Settle. The hash chain
+// covers the Draft's final rows, regardless of the order in which they were written.
 //
-// It does not wait for disk space. After an error, the batch is unchanged and the Draft can
-// only be closed.
+// Switch does not wait for disk space. After an error, the batch is unchanged and the Draft can only be
+// closed.
 func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	if b.err != nil {
 		return b.err

@@ -7,14 +7,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// failStopFS is the fail-stop file system of one Pebble instance: after the first failure it
-// lets nothing more reach the disk. Otherwise Pebble would retry, and a write to a manifest
-// whose last sync failed could list files that are lost. The next Open finds the state after
-// some earlier commit.
+// failStopFS wraps the file system of one Pebble instance. After the first failure, it lets no more writes
+// reach the disk. Otherwise Pebble would retry, and could append to a manifest whose last sync failed. That
+// manifest could then list files that are lost. With failStopFS, the next Open finds the state as it was
+// after some earlier commit.
 //
-// A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync
-// is never retried, because the kernel may have dropped the unsynced data when it reported the
-// error.
+// A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync is never
+// retried, because the kernel may have dropped the unsynced data when it reported the error.
 type failStopFS struct {
 	vfs.FS
 	failure *failure
@@ -46,9 +45,9 @@ func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 		return nil, f.failure.refuse(err)
 	}
 
-	// Pebble updates its marker before it has synced the directory entry of the new manifest.
-	// After a power loss, a file system that does not order these writes could keep the marker
-	// and lose the manifest.
+	// Pebble points to its current manifest with a marker file. It creates the marker before it has synced
+	// the directory entry of a new manifest. After a power loss, a file system that does not order these
+	// writes could keep the marker and lose the manifest. So sync the directory first.
 	if strings.HasPrefix(f.FS.PathBase(name), markerPrefix) {
 		if err := syncDir(f.FS, f.FS.PathDir(name)); err != nil {
 			return nil, err
@@ -62,9 +61,10 @@ func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 	return file, err
 }
 
-// Open shows Pebble's file OPTIONS as empty. It holds no data, but Pebble neither opens nor takes a
-// checkpoint if it cannot parse it. Pebble only compares the names of the comparer and the merger,
-// which never change, and then writes a new one.
+// Open opens a file, but presents Pebble's OPTIONS file as empty, so that damage to that file does no harm.
+// If Pebble cannot parse the file, it refuses to open the database or to take a checkpoint. Yet the file
+// holds no data: Pebble only checks the names of the comparer and the merger in it, which never change in
+// kgs, and then writes a new OPTIONS file.
 func (f *failStopFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	if strings.HasPrefix(f.PathBase(name), "OPTIONS-") {
 		return vfs.NewMemFile(nil), nil
@@ -146,9 +146,12 @@ func (f *failStopDir) Sync() error {
 	return nil
 }
 
-// failStopManifest records a failed write or sync of the manifest but reports success, like
-// failStopDir. If Pebble knew of a failed write, it would forever retry a flush that creates no
-// file, and so never make a call that can be throttled (retryPause).
+// failStopManifest is Pebble's manifest file. Like failStopDir, it records a failed write or sync, but
+// reports success to Pebble.
+//
+// If Pebble saw the failed write, it would retry the flush forever. The store slows such retries down when
+// they create a file (see retryPause). But some flushes create no file, so their retries would run in a busy
+// loop.
 type failStopManifest struct {
 	failStopDir // for its Sync; the File is a failStopFile
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// failure records the first background failure of one Pebble instance. It is permanent: only a
-// new Open can tell what a failed fsync or a half-written manifest left on disk. Pebble calls
-// set while it holds locks, so set calls notify on a new goroutine.
+// failure records the first background failure of one Pebble instance. A failure is permanent, because only a
+// new Open can tell what a failed fsync or a half-written manifest left on disk. Pebble holds locks while it
+// calls the method set, so that method runs the callback notify on a new goroutine.
 type failure struct {
 	dir       string
 	awaitRoom func(error) bool
@@ -58,9 +58,12 @@ func (f *failure) set(cause error) bool {
 	return true
 }
 
-// whileOpening runs open, and only then records any damage that was found meanwhile. Pebble starts
-// compactions and other jobs before its Open has written all files. If we refused those writes, it
-// would leave the jobs running, or panic.
+// whileOpening runs open, which opens Pebble. If damage is found meanwhile, whileOpening records the failure
+// only after open has returned.
+//
+// Pebble starts compactions and other jobs before its Open has written all files. If one of these jobs found
+// damage and the failure were recorded at once, failStopFS would refuse Open's remaining writes. Pebble would
+// then leave the jobs running, or panic.
 func (f *failure) whileOpening(open func()) {
 	f.mu.Lock()
 	f.opening = true
@@ -78,9 +81,9 @@ func (f *failure) whileOpening(open func()) {
 	}
 }
 
-// retryPause throttles Pebble after a failure, because Pebble retries the failed flush or
-// compaction immediately and forever. Each attempt starts by creating a file, and Pebble does
-// not hold its main lock then.
+// retryPause throttles Pebble after a failure, because Pebble retries the failed flush or compaction
+// immediately and forever. The store sleeps this long when Pebble tries to create a file. That is a good
+// place to sleep: each attempt starts by creating a file, and Pebble does not hold its main lock then.
 const retryPause = 20 * time.Millisecond
 
 // refuse delays and rejects a write attempt after the failure.
@@ -119,9 +122,9 @@ func (f *failure) Cause() error {
 	return f.cause
 }
 
-// untilRoom retries a write while the disk is full and AwaitRoom returns true. After a failure
-// it does not write. A state under construction does not wait: its own files may be what fills
-// the disk.
+// untilRoom calls write, and retries it as long as the disk is full and Options.AwaitRoom returns true. If a
+// failure is already recorded, untilRoom returns that failure without writing. For a state that a restore is
+// still building, it does not retry, because that state's own files may be what fills the disk.
 func (f *failure) untilRoom(write func() error) error {
 	for {
 		if err := f.Err(); err != nil {

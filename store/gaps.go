@@ -9,11 +9,12 @@ import (
 	"sort"
 )
 
-// Pebble steps over deleted and overwritten rows one by one until it compacts them. They pile
-// up where most lookups start: at the head of a queue, at the lowest unused keys, at the newest
-// links. A million of them can lie between two rows. So the store remembers where a Batch or a
-// Reader has met many, and later ones seek past them. Replicas may know different gaps; this
-// affects only their speed.
+// Pebble steps over deleted and overwritten rows (dead rows) one by one until it compacts them. Dead rows
+// pile up where most lookups start: at the head of a queue, at the lowest unused keys, at the newest links. A
+// million of them can lie between two live rows.
+//
+// So when a Batch or a Reader meets many dead rows, the store remembers their key range as a gap, and later
+// Batches and Readers seek past the gap. Replicas may know different gaps; this affects only their speed.
 
 const (
 	// maxGaps limits the gaps of one table.
@@ -127,11 +128,13 @@ func (s *gapSet) noteDeletion(key []byte) {
 	}
 }
 
-// put splits the gap that contains a new row.
+// put records a new row. If the row lies within a gap (a key range with only deleted rows), put splits the
+// gap into the parts below and above the row.
 //
-// It drops a part that probably has no dead rows. Otherwise rows that are written in key order
-// would leave a useless gap each. The first split keeps both parts, because the estimate is
-// poor if the gap ends at the bound of a lookup, far from any row.
+// put forgets a part that is estimated to have no deleted rows. Otherwise each of many rows that are written
+// in key order would leave a useless gap. But the first split of a gap keeps both parts. The estimate assumes
+// that the deleted rows are spread evenly, and a fresh gap may end at the bound of a lookup, far from any
+// row.
 func (s *gapSet) put(key []byte) {
 	t := Table(key[0])
 	ahead := s.of(t).after(key)

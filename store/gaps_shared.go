@@ -10,9 +10,12 @@ import (
 // maxMissed limits the commits that are recorded for one Reader.
 const maxMissed = 1024
 
-// sharedGaps are the gaps of the committed state. A Batch or a Reader starts with a copy, and
-// returns what it has learned. Gaps shrink before a commit and grow after it, so they are valid
-// for a snapshot that is taken at any time.
+// sharedGaps holds the gaps (key ranges with only deleted rows) that are known for the committed state. A
+// Batch or a Reader starts with a copy, and at its end contributes the gaps that it found.
+//
+// A gap must never hide a live row. So a commit shrinks the gaps before it writes new rows, and extends them
+// only after it has deleted rows. The gaps are therefore valid for a snapshot that is taken at any time, even
+// during a commit.
 type sharedGaps struct {
 	mu         sync.Mutex
 	known      gapSet

@@ -7,10 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 )
 
-// The fields and methods of this package's types refer to Pebble's large types only through
-// these interfaces. The compiler instantiates every generic type that it can reach, again in
-// each package that uses the store. With a *pebble.DB in reach, that doubles the time that kgs
-// takes to build.
+// These interfaces exist only to keep the build fast. The fields and methods of this package's types use them
+// instead of Pebble's large types. The compiler instantiates every generic type that it can reach through
+// fields and methods, and repeats that in each package that uses the store. If a *pebble.DB were reachable,
+// kgs would take twice as long to build.
 type (
 	// pebbleReader is a *pebble.DB, a *pebble.Snapshot or an indexed *pebble.Batch.
 	pebbleReader interface{ io.Closer }

@@ -26,9 +26,11 @@ type Options struct {
 	// the cache is part of the Go heap, so the garbage collector's headroom comes on top (see
 	// doc.go for measurements).
 	CacheBytes int64
-	// MemTableBytes is the size at which a memtable is flushed; 0: an eighth of the cache, from
-	// 16 to 64 MiB, or a quarter of a cache below 64 MiB. There are at most memTablesMax
-	// memtables. Each starts at 256 KiB and doubles as needed.
+	// MemTableBytes is the size at which a memtable is flushed. There are at most memTablesMax memtables.
+	// Each starts at 256 KiB and doubles as needed.
+	//
+	// 0 means an eighth of CacheBytes, but at least 16 MiB and at most 64 MiB. If the cache is smaller than
+	// 64 MiB, 0 means a quarter of the cache, but at least 2 MiB.
 	MemTableBytes uint64
 
 	// OnFatal is called once, on its own goroutine, when the store stops accepting writes
@@ -41,14 +43,17 @@ type Options struct {
 	// write fails. nil: always false.
 	AwaitRoom func(error) bool
 
-	// RowsOnly opens a state whose files may be damaged outside their rows, for Rewrite. The store
-	// then uses no bloom filters and does not compact, so it is too slow to serve. If there is only
-	// one state, it does not need the file that names the current one either.
+	// RowsOnly opens a state whose rows may be intact although other parts of its files are damaged, so that
+	// Rewrite can repair it. The store then uses no bloom filters and does not compact, so it is too slow to
+	// serve requests. If Dir contains only one state, Open also tolerates a missing or damaged CURRENT-STATE
+	// file.
 	RowsOnly bool
 
-	// CheckPosition is called with the position of an existing state, before Open changes any of its
-	// files. If it returns an error, so does Open. A damaged manifest can take a state back to an
-	// earlier position, and Open would then delete the tables with all later rows. nil: no check.
+	// CheckPosition lets the caller verify the log position of an existing state, before Open changes any of
+	// the state's files. If it returns an error, so does Open. nil: no check.
+	//
+	// The check matters because a damaged manifest can roll a state back to an earlier position. Open would
+	// then delete the table files with all later rows.
 	CheckPosition func(Applied) error
 }
 
@@ -60,9 +65,9 @@ const (
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
-	// Random keys overlap the whole next level, so every compaction rewrites it. Fewer, larger
-	// compactions save a tenth of the CPU time of an import, at the cost of one more bloom
-	// filter check per read.
+	// Pebble compacts level 0 when it has this many sublevels. With random keys, level 0 overlaps the whole
+	// next level, so every compaction rewrites that level. Fewer, larger compactions save a tenth of the CPU
+	// time of an import, at the cost of one more bloom filter check per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 
@@ -106,17 +111,19 @@ type quiet struct{}
 func (quiet) Infof(string, ...any)  {}
 func (quiet) Errorf(string, ...any) {}
 
-// newCache returns the block cache that all generations of the state share. Memtables reserve
-// their memory from it (Pebble's Cache.Reserve), so it is larger by the one memtable that
-// always exists. Larger memtables than the smallest default, and those that wait for their
-// flush, take space from cached blocks.
+// newCache returns the block cache, which the current state shares with any state that a restore builds.
+//
+// Pebble charges the memory of memtables to this cache (Cache.Reserve). One memtable always exists, so
+// newCache adds that memtable's size, up to 16 MiB, to CacheBytes. Any further memory for memtables, such as
+// for those that wait to be flushed, reduces the room for cached blocks.
 func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
 
-// draftRoom returns the bytes by which the cache grows while there is a Draft. Its memtables,
-// and those that the scans of a restore pin, would otherwise take all of a small cache, and
-// every lookup would read a whole filter.
+// draftRoom returns the number of bytes by which the block cache grows while a restore builds a Draft. Pebble
+// charges memtables to the cache, and a restore needs more of them: the Draft's own memtables, and old
+// memtables that its scans keep alive. These could fill a small cache, and every lookup would then have to
+// read a whole bloom filter from disk.
 func (o Options) draftRoom() int {
 	mib := max(8*int64(o.MemTableBytes)-o.CacheBytes, 0) >> 20 // Pebble mistakes a few bytes for a released reservation
 	return int(mib << 20)
@@ -138,9 +145,10 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 
-	// By default, Pebble pushes a file with many deletions down to the last level at once.
-	// Visits put such files in every flush, and a Batch or Reader skips deleted rows (see
-	// gaps.go). Pebble replaces 0 with its default.
+	// Turn off the compactions that Pebble starts for files with many deletions. Counting visits deletes so
+	// many rows that every flush produces such a file. And the store needs no early compaction, because a
+	// Batch or Reader skips deleted rows (see gaps.go). The value is -1 because Pebble replaces 0 with its
+	// default.
 	p.Experimental.TombstoneDenseCompactionThreshold = -1
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)

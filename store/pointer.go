@@ -81,9 +81,9 @@ func readPointer(fsys vfs.FS, dir string) (n uint64, ok bool, err error) {
 	return n, true, nil
 }
 
-// writePointer makes state n the current one. On an error, renamed reports whether the switch
-// has happened. If it has, a power loss could leave either state. Otherwise, nothing has
-// changed.
+// writePointer makes state n the current state, by renaming a new file to CURRENT-STATE. If it returns an
+// error and renamed is false, nothing has changed. If it returns an error and renamed is true, the rename
+// succeeded but could not be synced, so a power loss could leave either the old or the new state current.
 func writePointer(fsys vfs.FS, dir string, n uint64) (renamed bool, err error) {
 	temp := fsys.PathJoin(dir, pointerTemp)
 	if err := writeSynced(fsys, temp, []byte(stateName(n)+"\n")); err != nil {

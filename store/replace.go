@@ -8,15 +8,14 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Replace ends the open entry like EndEntry and commits the batch like Commit, but keeps only
-// the rows that the callback puts: they become the whole state. Like DB.Restore, it returns nil
-// once the new state is durable and visible to reads. On an error, the old state stays in use,
-// without any write of this batch. If the disk is full, Replace waits for space as background
-// writes do (Options.AwaitRoom), because a log entry cannot be rejected. The chain covers the
-// rows that were put.
+// Replace ends the open log entry like EndEntry, and replaces the whole state with the rows that the callback
+// puts. The hash chain covers these rows. Like DB.Restore, Replace returns nil once the new state is durable
+// and visible to reads. On an error, the old state stays in use, without any write of this batch. After
+// Replace, the batch can only be closed.
 //
-// put accepts rows in ascending order of table and key. The callback may read the batch, and is
-// called again if the disk was full. After Replace, the batch can only be closed.
+// The callback must put the rows in ascending order of table and key, and may read the batch. If the disk is
+// full, Replace waits for space (Options.AwaitRoom) and calls the callback again, because a committed log
+// entry cannot be rejected.
 func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, value []byte) error) error) error {
 	b.EndEntry(index, term)
 	if b.err != nil {

@@ -110,9 +110,12 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
-	// The new state may be compacting, and the disk is at its fullest. From here on it must wait for
-	// space, or it could fail while it is installed. If Pebble is just reporting an earlier failure,
-	// the node stops, and starts again with the new state.
+	// From here on, the new state's writes must wait for space on a full disk, and arm makes them do so. The
+	// state may be compacting, and the disk is at its fullest now, so the state could otherwise fail while it
+	// is being installed.
+	//
+	// One race remains: Pebble may be about to report an earlier failure, which the check below then misses.
+	// In that case the node stops, and restarts with the new state.
 	fresh.failure.arm(func(error) {})
 	if err := fresh.failure.Err(); err != nil {
 		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))

@@ -8,19 +8,19 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableTarget is the uncompressed size at which a restore starts the next sorted table, similar
-// to Pebble's own tables. Each table has one bloom filter, and a filter that is too large for
-// its share of the cache is read from disk on every lookup. With 64 MiB tables of short rows,
-// that took 0.9 ms while the memtables were full.
+// tableTarget is the uncompressed size at which a restore starts the next table file. It is similar to the
+// size of Pebble's own files. Larger files would slow down lookups: each file has one bloom filter, and a
+// filter that is too large to stay in the cache is read from disk on every lookup. With 64 MiB files of short
+// rows, a lookup took 0.9 ms while the memtables were full.
 const tableTarget = 8 << 20
 
 // bottomLevel is the level of the tables of a restore, which are the only files of a new Pebble
 // instance.
 const bottomLevel = 6
 
-// writeTables writes all rows of the source to sorted tables in dir, syncs them, and returns
-// their paths. The applied row gets a table of its own at the end, because it is only known
-// then. The error is nil only if the whole source was valid.
+// writeTables writes all rows of the source to sorted table files in dir, syncs the files, and returns their
+// paths. The row with the applied log position sorts first, but is known only after the source has ended, so
+// it gets a file of its own. The error is nil only if the whole source was valid.
 func (db *DB) writeTables(dir string, from source) (files []string, applied Applied, err error) {
 	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions()}
 	defer func() {

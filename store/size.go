@@ -12,9 +12,10 @@ const (
 	sizerSample = 8
 )
 
-// Sizer estimates the disk space of the state that a restore builds from some rows. It writes them to
-// tables that it throws away, because no factor would do: rows shrink to anything from a twentieth to
-// nine tenths. The zero value is ready to use.
+// Sizer estimates how much disk space some rows will take in a restored state. A fixed compression ratio
+// would not work, because rows shrink to anything from a twentieth to nine tenths of their size. So Sizer
+// really compresses a sample of the rows into Pebble's file format, and counts the bytes. The zero value is
+// ready to use.
 type Sizer struct {
 	size  float64 // of the runs that have ended
 	ratio float64 // of the last run that was compressed

@@ -55,10 +55,10 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	watchFailures(f, p, db.opts.Logger)
 	p.EventListener.FlushEnd = func(pebble.FlushInfo) { s.unflushed.outdated.Store(true) }
 
-	// Pebble flushes its empty WAL here, and then waits for the compactions which that has started.
-	// Removing the WAL would save those seconds. But the flush also makes the manifest of a killed
-	// process durable, before Pebble deletes the files that it no longer lists. The files of a
-	// Checkpoint arrive without a WAL, and are durable already.
+	// Open can take seconds: Pebble flushes its empty WAL, and then waits for the compactions that this flush
+	// has started. Do not remove the WAL to save that time. If the previous process was killed, the flush
+	// also makes its manifest durable, before Pebble deletes the files that the manifest no longer lists. A
+	// received Checkpoint needs no such flush and has no WAL, because its files are durable already.
 	var pdb *pebble.DB
 	var err error
 	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })
@@ -79,9 +79,11 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	return s, nil
 }
 
-// checkPosition checks the log position of a closed state. Pebble takes damage in its manifest for the
-// end of the file, so a state can go back to any earlier moment. The check only reads, because Pebble
-// would otherwise delete the later tables, which may have the only copy of their rows.
+// checkPosition reads the log position of a closed state, and passes it to Options.CheckPosition.
+//
+// Pebble treats damage in its manifest as the end of the file, so a damaged state can silently roll back to
+// any earlier moment. checkPosition therefore opens the state read-only. Otherwise Pebble would delete the
+// newer table files, which may hold the only copy of their rows.
 func (db *DB) checkPosition(dir string) error {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	p := pebbleOptions(db.opts, db.cache)
@@ -146,9 +148,11 @@ func (s *state) unref() {
 	}
 }
 
-// guard runs a Pebble write on its own goroutine, so that the caller gets an answer even if
-// Pebble waits for a flush that cannot succeed any more. After a failure, it is unknown whether
-// the write took effect in memory. The disk holds a prefix that may or may not include it.
+// guard runs a Pebble write on a new goroutine, and returns when the write ends or the store fails. So the
+// caller does not hang if Pebble waits forever for a flush that can no longer succeed.
+//
+// After a failure, it is unknown whether the write took effect in memory. The disk holds all writes up to
+// some point, which may lie before or after this write.
 func (s *state) guard(write func() error) error {
 	if err := s.failure.Err(); err != nil {
 		return err

@@ -57,9 +57,9 @@ func (c *Checkpoint) StreamSize() int64 {
 	return size
 }
 
-// WriteTo writes the snapshot stream, and returns the number of bytes written. Only DB.Restore and
-// ReadStreamHeader read it, from release 0.10.0 on. Errors: those of the writer, or those of
-// DB.Checkpoint.
+// WriteTo writes the checkpoint's files as a snapshot stream, and returns the number of bytes written. Only
+// DB.Restore and ReadStreamHeader can read this kind of stream, and only from release 0.10.0 on. WriteTo
+// returns an error of w, or an error from reading the files, which is handled as in DB.Checkpoint.
 func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	out := &hashingWriter{w: w, h: xxhash.New()}
 	if err := out.write(encodeHeader(c.applied, filesVersion)); err != nil {

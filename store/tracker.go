@@ -64,9 +64,9 @@ func (b *Batch) addChanges(to Changes) error {
 	return errors.Join(to.add(b.added), to.add(b.pb))
 }
 
-// Tracker records which rows of some tables the commits change. A DB has at most one: a new
-// Tracker, like a new state, makes the previous one lose track. One goroutine at a time may use
-// it.
+// Tracker records which rows of some tables are changed by commits. A DB has at most one working Tracker. If
+// another Tracker is created, or the state is replaced, the existing Tracker returns ErrLostTrack from then
+// on. Only one goroutine at a time may use a Tracker.
 type Tracker struct {
 	db      *DB
 	s       *state

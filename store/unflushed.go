@@ -12,16 +12,19 @@ import (
 // caches so often that it takes a quarter of an import's time. So a lookup skips the memtables if
 // the row has not been written since the last flush.
 //
-// An import of aliases makes such lookups in other tables too, see Batch.Probe. Noting a write costs
-// a little, so these tables are only watched while they are probed.
+// An import of aliases makes such lookups in other tables too, see Batch.Probe. Recording each written key
+// costs a little, so the store does that for these tables only for a while after a call of Probe.
 
 // filesOnly is pointRead without the memtables. It sees the state as of the last flush. Only a
 // pebble.DB accepts it.
 var filesOnly = &pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true}
 
-// lastWrites has the log index of each key's last write, or a later one. The hash of a key selects
-// a bucket, which fills a line of the CPU's cache, and two slots in it. As in a bloom filter, the
-// key counts as written only if both say so.
+// lastWrites is a fixed-size hash table that gives an upper bound for the log index at which a key was last
+// written. The hash of a key selects one bucket, which is the size of a CPU cache line, and two slots in that
+// bucket. A write stores its log index in both slots.
+//
+// Other keys can overwrite a slot, but only with a later index, so the lower of the two values is the best
+// bound. For example, if a key's slots hold 70 and 95, the key has not been written after entry 70.
 type lastWrites [][8]atomic.Uint64
 
 func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
@@ -34,11 +37,12 @@ func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
 // take an eighth of its memory.
 const memTableBytesPerBucket = 512
 
-// unflushed knows which rows of the watched tables may be newer than Pebble's files. A state
-// starts with all its rows in files. Only the writer changes it, and any goroutine may ask.
+// unflushed tracks which rows may have been written since Pebble's last flush. A lookup of any other row can
+// skip the memtables. When a state is opened, all its rows are in files. Only the writer's goroutine updates
+// an unflushed, and any goroutine may query it. Its positions are log indexes.
 //
-// Each number is a log index. A write counts from the moment at which a batch takes it, so a batch
-// that is dropped, like keys that share slots, only makes a lookup slower.
+// unflushed may wrongly report a row as written: it records a write as soon as a batch takes it, even if the
+// batch is later dropped, and keys can share slots in lastWrites. Such a mistake only makes a lookup slower.
 type unflushed struct {
 	// written is nil until the first write. Many clusters have no records, and the garbage collector
 	// lets the heap grow by a multiple of what is live.

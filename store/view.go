@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// View is a snapshot of the state, unaffected by later commits and restores. Taking one costs
-// microseconds and copies nothing. Several goroutines may use it at once. It must be closed:
-// until then, it keeps superseded rows on disk, and after a Restore the whole old state.
+// View is a snapshot of the state, unaffected by later commits and restores. Taking one costs microseconds
+// and copies nothing. Several goroutines may use it at once. The caller must close it, because an open View
+// keeps overwritten and deleted rows on disk. After a Restore, it keeps the whole old state on disk.
 type View struct {
 	s       *state
 	applied Applied

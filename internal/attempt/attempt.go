@@ -1,5 +1,5 @@
 // Package attempt lets the command line observe the Go client's attempts at a call. A command can then tell
-// its user why a call is still waiting, and the drill can tell which attempt got the answer.
+// its user why a call is still waiting, and `kgs cluster drill` can tell which attempt got the answer.
 //
 // Package httptrace is not enough for this. It may report several connections for one request, and it does
 // not say which of two overlapping attempts got the response.

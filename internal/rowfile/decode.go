@@ -45,9 +45,9 @@ func Gunzip(r io.Reader) (*bufio.Reader, error) {
 	}
 }
 
-// Decode returns the text of a file in UTF-8, with lines that end with \n or \r\n. It decompresses gzip,
-// and refuses a binary file by the name of its type. A wrong encoding beyond the Sample is an error of a
-// later read.
+// Decode returns the text of a file in UTF-8, with lines that end with \n or \r\n. It decompresses gzip, and
+// refuses a binary file with an error that names the file's type. Decode checks the encoding only at the
+// start of the file (see Sample). If invalid text comes later, reading from the result returns the error.
 func Decode(r io.Reader) (*bufio.Reader, error) {
 	raw, err := Gunzip(r)
 	if err != nil {

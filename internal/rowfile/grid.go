@@ -16,9 +16,10 @@ import (
 // maxGridLine is the maximum size of a line of a Grid, whose other cells may be long.
 const maxGridLine = 1 << 20
 
-// Grid reads a list or a table whose names nobody knows, and of which no value may get lost. So it looks for no
-// header, and skips only blank lines and the frames that programs print around rows. It decides nothing
-// about the cells of a line: the caller splits it by a Shape.
+// Grid reads a list or a table with unknown column names, for a caller that must not miss any value. It does
+// not look for a header, because a wrong guess would skip rows. It skips only blank lines and the decoration
+// that database shells print around rows, such as "----+----" or "(3 rows)". Grid returns whole lines; the
+// caller splits them into cells with a Shape.
 type Grid struct {
 	Ahead []GridLine // read, but not returned yet; the caller may remove lines
 	Empty int        // the rows so far that have separators or quotes, but no value

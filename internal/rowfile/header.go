@@ -98,9 +98,11 @@ func (h *Header) rankAmongRows(inTable bool) rank {
 	return h.rank()
 }
 
-// FindHeader returns the row with the most known names, or else the first one that is as wide as the
-// table. It returns nil if that row is data. The caller decides whether a header without known names is
-// the heading of a list.
+// FindHeader finds the header among the first rows of a table. It chooses the row with the most column names
+// that v knows, or else the first row that is as wide as the table. It returns nil if the chosen row turns
+// out to be data.
+//
+// The header may contain no known name. The caller must then decide whether it is just the heading of a list.
 func (p *Preview) FindHeader(v Vocabulary) *Header {
 	header := p.bestRow(v)
 	p.Padding = p.paddingOf(header, v)
@@ -240,9 +242,10 @@ func (p *Preview) filledColumns(v Vocabulary) map[byte]map[int]bool {
 	return filled
 }
 
-// widthOf returns the number of cells in some columns, or in all if none is given. It leaves
-// out empty cells, and labels such as "Website:" before their values. The first column of a
-// table counts even if its cell is empty, because a column of row numbers has no name.
+// widthOf returns how many cells of a row are filled. It counts only the given columns, or all columns if
+// columns is empty. A label that precedes its value, such as "Website:", does not count. In a row with
+// several filled cells, the first cell counts even if it is empty, because a column of row numbers often has
+// no name in the header.
 func widthOf(cells []string, columns map[int]bool) (width int) {
 	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
 	beforeValue := false

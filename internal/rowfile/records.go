@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Records joins the lines of a table into records, because a quoted cell can have line breaks. The caller
-// decides how many lines to consume. So a quote that is never closed costs only its own line, whereas
-// encoding/csv would lose the rest of the file.
+// Records joins the lines of a table into records, because a quoted cell can contain line breaks. The caller
+// first peeks at a record, and then decides how many of its lines to consume. So if a quote is never closed,
+// the caller can skip just that line and go on, whereas encoding/csv would lose the rest of the file.
 type Records struct {
 	Lines *Lines
 

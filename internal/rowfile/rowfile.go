@@ -1,14 +1,21 @@
-// Package rowfile turns a file into rows of named cells. It knows gzip, encodings, line ends, separators,
-// quotes, workbooks and JSON, but not what a cell means.
+// Package rowfile turns a file into rows of named cells. It handles gzip, encodings, line ends, separators,
+// quotes, Excel workbooks and JSON. It does not know what a cell means: the caller supplies the column names
+// that it understands.
 //
-// Every file becomes rows of named cells. In a table, the header is the row among the first 30 with the most
-// known names, or else the first that spans the table, and the separator is the one that gives this header. In
-// JSON, each object is a row, and its members are the cells. Otherwise each line is a row of one cell. A
-// column's name gives its meaning. If a file is ambiguous, the error names the line and the cause.
+// There are three kinds of file:
 //
-// Open applies the whole rule. The reader of links takes its steps one by one, because it can also tell a
-// column by its URLs: Preview.FindHeader and then Table, or JSON. Lists of words and of excluded keys have no
-// names that anybody knows, so no line may be skipped for standing above a header. They use Words and Grid.
+//   - In a table, the header is the row among the first 30 that has the most known names, or else the first
+//     row that is as wide as the table. The separator is whichever character splits that row into this
+//     header.
+//   - In JSON, each object is a row, and the object's members are the cells.
+//   - In any other file, each line is a row with one cell.
+//
+// If a file is ambiguous, the error names the line and the cause.
+//
+// Most callers use Open, which applies all these rules. The importer of links calls the steps itself
+// (Preview.FindHeader and then Table, or JSON), because it can also recognize a column by the URLs in it.
+// Lists of blocked words and of excluded keys use Words and Grid instead. Such lists have no known column
+// names, and a wrongly guessed header would hide the lines above it.
 //
 // A reader needs bounded memory for any number of rows.
 package rowfile

@@ -21,9 +21,10 @@ var (
 	bareWord = lazy.Regexp(`^[^\s<>:|=]*[\pL\d][^\s<>:|=]*$`)
 )
 
-// Words returns every cell of a list of words, such as a blocklist. The list has no header, and one word per line.
-// Public lists also come as JSON arrays, or with commas between the words. Words refuses other formats, whose cells
-// would match nothing.
+// Words reads a list of words, such as a blocklist, and returns all its words. The usual format has one word
+// per line, and no header. Words also accepts a JSON array, or commas between the words, because public lists
+// come in these forms too. It refuses other formats, such as JSON objects: their markup would become part of
+// the words, which would then match nothing.
 func Words(r io.Reader) (words []string, err error) {
 	const want = "write one word per line, or a JSON array of strings"
 

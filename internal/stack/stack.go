@@ -1,8 +1,8 @@
 // Package stack saves a new goroutine the cost of growing its stack step by step.
 package stack
 
-// Grow enlarges the stack of the calling goroutine to at least 16 KiB. Call it first in a goroutine
-// that starts for every write. This speeds up the writes of a single client by about 7 %.
+// Grow enlarges the stack of the calling goroutine to at least 16 KiB. If you start a new goroutine for every
+// write, call Grow at the start of that goroutine. This speeds up the writes of a single client by about 7 %.
 //
 // A goroutine starts with as little as 2 KiB. The runtime doubles a full stack and adjusts every
 // frame on it, which is cheap only while there are few frames.

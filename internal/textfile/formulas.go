@@ -19,9 +19,10 @@ var (
 	inertAfterSemicolon   = lazy.Regexp(`;'('*[ "]*[-=+@＝＋－＠])`)
 )
 
-// Inert prefixes a cell with ' if a spreadsheet would evaluate it as a formula, see
-// https://owasp.org/www-community/attacks/CSV_Injection. It does the same after each semicolon.
-// An import undoes both.
+// Inert protects a CSV cell from being evaluated as a formula by a spreadsheet, see
+// https://owasp.org/www-community/attacks/CSV_Injection. It prefixes such a cell with an apostrophe: =1+1
+// becomes '=1+1. It also escapes a formula after a semicolon, because some spreadsheets start a new cell
+// there. When kgs imports the file, it undoes both.
 func Inert(cell string) string {
 	if strings.Contains(cell, ";") {
 		cell = formulaAfterSemicolon().ReplaceAllString(cell, ";'$1")

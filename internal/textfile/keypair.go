@@ -66,9 +66,9 @@ func ParseKeyPair(cert, key []byte) (tls.Certificate, error) {
 
 var joinedBlocks = lazy.Regexp(`-----END [A-Z0-9 ]+-----[ \t\x{FEFF}]*-----BEGIN `)
 
-// CheckLineEnds returns a KeyPairError if one PEM block begins on the line that ends another, as after
-// 'cat' of a file without a final line end. Package pem skips both blocks. The file may work without
-// them, so call this only to explain a failure.
+// CheckLineEnds returns a KeyPairError if a PEM block begins on the same line on which the previous block
+// ends. That happens when 'cat' joins two files and the first lacks a final newline. encoding/pem then skips
+// both blocks. The file may be usable without these blocks, so call CheckLineEnds only to explain a failure.
 func CheckLineEnds(data []byte) error {
 	at := joinedBlocks().FindIndex(data)
 	if at == nil {

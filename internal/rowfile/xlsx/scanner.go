@@ -80,9 +80,9 @@ func (x *scanner) attr(name string) string {
 
 func (x *scanner) flag(name string) bool { return x.attr(name) == "1" || x.attr(name) == "true" }
 
-// content returns the text of the element that has started, and skips to its end. Of the
-// elements in it, only t has text. Those in rPh are left out: they say how Japanese is
-// pronounced.
+// content appends the text of the current XML element to buf, and advances to the element's end. In a string
+// element (<si> or <is>), only the text inside <t> elements counts. Text inside <rPh> is left out, because it
+// is only a guide to the pronunciation of Japanese.
 func (x *scanner) content(buf []byte) []byte {
 	inText, phonetic := x.start != "si" && x.start != "is", false
 	for depth := x.depth; x.next() && x.depth >= depth; {

@@ -28,9 +28,11 @@ type span struct {
 	link        string
 }
 
-// Scan reads the whole sheet, so that a damaged one is refused before any row is used. It
-// passes visit the rows without what the sheet lists after them: hyperlinks, and merged cells.
-// Call it once, before Rows.
+// Scan reads the whole sheet and calls visit with each row. Call it once, before Rows. That way a damaged
+// sheet is refused before any row is used.
+//
+// The file lists hyperlinks and merged cells after all rows. So the rows that visit gets lack both. Scan
+// remembers them for later calls of Rows.
 func (s *Sheet) Scan(visit func(Row)) error {
 	related, err := s.book.relations(s.part)
 	if err != nil {

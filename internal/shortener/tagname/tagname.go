@@ -16,9 +16,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Clean returns the spelling of a new tag: composed (NFC), without the invisible characters
-// that copying adds, and with one plain space between words. It keeps the case. The result may
-// be empty, or not printable.
+// Clean returns the form in which a new tag is stored. It normalizes the tag to NFC, removes the invisible
+// characters that copy and paste can add, and leaves one plain space between words. It keeps the case. The
+// result may be empty, or contain unprintable characters.
 func Clean(tag string) string {
 	if isPlain(tag) || !utf8.ValidString(tag) {
 		return tag
