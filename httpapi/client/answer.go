@@ -29,9 +29,9 @@ func (a *answer) decode(v any) error {
 type Meta struct {
 	Node  string // the node that responded
 	Index uint64 // log index; 0: not in the log
-	// Replayed means that an earlier request made the change: one with the same idempotency
-	// key, or the same redemption, undo or revocation. That may be an attempt of this call
-	// whose response was lost.
+	// Replayed means that this request changed nothing, because an earlier request had already made the change. The
+	// earlier request had the same idempotency key, or was the same redemption, undo or revocation. It may have been an
+	// attempt of this very call, whose response was lost.
 	Replayed bool
 }
 

@@ -66,9 +66,11 @@ func (c *Client) newAttempt(ctx context.Context, call *call, at int) *attempt {
 	return t
 }
 
-// send sets either response or err. err is an *Error if the node responded with a failure, or a
-// notSentError if it has certainly not received the call. If only one node may work on the
-// call, send first checks that the node responds within pingTimeout.
+// send sends the request to the node, and sets either t.response or t.err. t.err is an *Error if the node responded
+// with a failure, or a notSentError if the node certainly did not receive the request.
+//
+// Some calls must not go to a second node while the first node is silent (see call.hedged). For such a call, send first
+// checks that the node responds to a ping within pingTimeout.
 func (t *attempt) send(pingTimeout time.Duration) {
 	if !t.hedged() {
 		if err := t.ping(t.ctx, pingTimeout); err != nil {
@@ -136,9 +138,9 @@ func (t *attempt) ping(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// attend cancels the attempt when the node has not responded to any ping for maxStall. A single
-// ping may fail, because a node that shuts down accepts no new connections but completes
-// running requests.
+// attend pings the node while it works on a long request, and cancels the attempt once the node has answered no ping
+// for maxStall. One failed ping is not enough: a node that is shutting down accepts no new connections, but still
+// completes its running requests.
 func (t *attempt) attend() {
 	for heard := time.Now(); time.Since(heard) < maxStall; {
 		select {

@@ -11,8 +11,9 @@ import (
 
 // This file decides how long a call waits after a failed attempt. A round is one attempt at each address.
 //
-// After a call has tried each address, it backs off: for up to 50 ms at first, and then twice as long
-// each time, up to 2 s. If all addresses are busy or limit the client, it adds their Retry-After.
+// A call does not wait within a round. After each round it backs off: for up to 50 ms at first, and then twice as long
+// each time, up to 2 s. If every address has answered that it is busy or that the client is over a rate limit, the call
+// adds the shortest Retry-After of these answers to its wait.
 
 const (
 	firstBackoff = 50 * time.Millisecond // after the first round; doubled after each round

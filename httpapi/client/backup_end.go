@@ -18,9 +18,11 @@ const (
 
 var errNoBackup = errors.New("the response is not a backup: check that the address leads to a kgs node")
 
-// backupEnd is a writer that tells whether it has been given a whole backup. HTTP cannot always
-// tell: if a proxy speaks HTTP/1.0 to the node, a response that breaks off may end like a
-// complete one.
+// backupEnd is a writer that checks whether the bytes written to it are a complete backup, which ends with its
+// checksum.
+//
+// HTTP does not always reveal a truncated download: if a proxy speaks HTTP/1.0 to the node, a response that breaks off
+// may look complete.
 type backupEnd struct {
 	start []byte // the first backupStart bytes
 	tail  []byte // the last sha256.Size bytes, which sum lacks

@@ -79,9 +79,12 @@ func rank(err error) int {
 	return 1
 }
 
-// listCauses returns each cause once, with the addresses that have it. A node's problem begins the
-// text; if other causes follow, it stands for all addresses that they do not name. errs are
-// addressErrors, sorted by rank.
+// listCauses describes why a call failed at each address, as in "a, b: CAUSE; c: OTHER CAUSE". Addresses with the same
+// cause are listed together. errs must be addressErrors, sorted by rank.
+//
+// If the first cause is an error response from a node, the text begins with that cause, and no addresses precede it. If
+// it is the only cause, its addresses follow in parentheses. Otherwise they are left out: they are the addresses that
+// the other causes do not name.
 func listCauses(errs []error) string {
 	type group struct {
 		code      string // of a node's problem, whose details may differ between nodes

@@ -21,9 +21,9 @@ var (
 	// ErrUnreachable means that no address responded. It is wrapped together with the error of
 	// each address.
 	ErrUnreachable = errors.New("no node could be reached")
-	// ErrNotSent means that a request ran out of time, or was canceled, while it waited for other calls
-	// of the Client. It is wrapped together with the error of the context, and with the reason why those
-	// calls fail, if there is one.
+	// ErrNotSent means that a request timed out or was canceled while it was still queued in the Client, behind other
+	// calls. The returned error also wraps the error of the context and, if the other calls are failing, the reason for
+	// their failure.
 	ErrNotSent = errors.New("the request was not sent, because the client's earlier calls are still waiting for the nodes")
 	// ErrOutcomeUnknown means that the mutation may or may not have taken effect.
 	ErrOutcomeUnknown = errors.New("the outcome of the request is unknown")
@@ -125,9 +125,9 @@ func (e *Error) Is(target error) bool {
 	return e.Code == CodeOutcomeUnknown || e.Line > 0 && e.outcomeUnknown()
 }
 
-// IdempotencyKey returns the idempotency key of the call that ended with ErrOutcomeUnknown, or
-// "" if it had none. If the call takes options, repeat it with [WithIdempotencyKey] to learn
-// its outcome without a second effect.
+// IdempotencyKey returns the idempotency key of the call that failed with err, where err includes ErrOutcomeUnknown. It
+// returns "" if the call had no such key. If the method accepts options, call it again and pass this key to
+// [WithIdempotencyKey]. You then learn the outcome, and the change is not made twice.
 func IdempotencyKey(err error) string {
 	keyed, _ := errors.AsType[keyedError](err)
 	return keyed.key

@@ -8,9 +8,9 @@ type plainKeys struct {
 	Keys              []string // they share one string
 }
 
-// decodePlainKeys decodes a response in exactly the form that nodes write, and reports false
-// for any other. encoding/json would take several times as long as the node needs to make the
-// keys.
+// decodePlainKeys is a fast path that decodes the response to a request for keys. It accepts only the exact bytes that
+// nodes write, and reports false for any other JSON. encoding/json would take several times as long as the node needs
+// to generate the keys.
 func decodePlainKeys(body []byte) (plainKeys, bool) {
 	text, starts := strings.CutPrefix(string(body), `{"keyspace":"`)
 	text, ends := strings.CutSuffix(text, "\"}\n")

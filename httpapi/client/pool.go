@@ -14,10 +14,9 @@ import (
 // PoolConfig configures the size of a Pool.
 type PoolConfig struct {
 	Keyspace string // "": the default one
-	// Min and Max limit the number of keys per request. The pool holds up to two requests'
-	// keys, so a crash of the program loses up to 2*Max keys. Max defaults to 10,000, or to Min
-	// if that is more. If Min is set, even the first request asks for that many, unless the key
-	// space has no more.
+	// Min and Max limit how many keys the pool fetches with one request. The pool holds the keys of up to two requests,
+	// so a crash of the program loses up to 2*Max keys. Max defaults to 10,000, or to Min if that is more. If Min is
+	// set, even the first request asks for Min keys, unless the key space has fewer left.
 	Min, Max int
 }
 
@@ -39,22 +38,23 @@ var ErrPoolClosed = errors.New("the pool of keys is closed")
 // errOverdue is the result of a call that the pool has stopped waiting for.
 var errOverdue = fmt.Errorf("%w: the pool's request timed out: %w", ErrOutcomeUnknown, context.DeadlineExceeded)
 
-// Pool fetches keys in advance, so that taking one takes well under a microsecond. While the
-// keys of one request are used, it fetches the next ones: as many as were used in two seconds
-// recently. It is safe for concurrent use.
+// Pool fetches keys in advance, so that taking a key takes well under a microsecond. While the pool hands out the keys
+// of one request, it already sends the next request, for as many keys as it has recently handed out in two seconds. A
+// Pool is safe for concurrent use.
 //
-// A pool starts with 10 keys. Beyond those, it never holds more keys than it has handed out,
-// unless PoolConfig.Min asks for more. So a short job ties up few keys.
+// A pool starts with 10 keys. Beyond those, it never holds more keys than it has handed out, unless PoolConfig.Min asks
+// for more. So a short job ties up few keys.
 //
-// Copies of one memory snapshot (Lambda SnapStart, Firecracker) share the keys of a pool, and
-// repeat them. No pool can notice that, so create it after the snapshot is restored.
+// Some platforms start several copies of a process from one memory snapshot (Lambda SnapStart, Firecracker). If the
+// snapshot contains a pool, every copy hands out the same keys. The pool cannot notice that, so create it after the
+// snapshot is restored.
 //
-// If a request outlasts the client's timeout by a second, the pool stops waiting for it. That can happen with
-// a transport that ignores the context. If the keys still arrive, an open pool uses them, and a closed pool
-// returns them.
+// If a request outlasts the client's timeout by a second, the pool stops waiting for it. That can happen with a
+// transport that ignores the context. If the keys still arrive, an open pool uses them, and a closed pool gives them
+// back to the cluster.
 //
-// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the voucher codes in the pool
-// would be valid already.
+// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because voucher codes would already be valid while
+// they wait in the pool.
 type Pool struct {
 	client  *Client
 	config  PoolConfig
@@ -92,9 +92,10 @@ func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
 	return &Pool{client: c, config: config, minSize: minSize, size: minSize}, nil
 }
 
-// Take returns a key that no one else has received or will receive. It only waits if the pool
-// is empty. It only reports the error of a request that began after the call, so without a
-// cluster it can wait for about twice the client's timeout.
+// Take returns a key that no one else has received or will receive. It waits only if the pool is empty.
+//
+// If a request for keys that began before this call fails, Take does not report that error, but waits for one more
+// request. So if the cluster is unreachable, Take can wait for about twice the client's timeout.
 func (p *Pool) Take(ctx context.Context) (string, error) {
 	key, _, err := p.TakeWithReceipt(ctx)
 	return key, err

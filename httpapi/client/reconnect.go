@@ -6,22 +6,24 @@ import (
 	"time"
 )
 
-// This file gets a client past a faulty node behind an address, where each new connection may lead
-// to another node: the address is a load balancer for TCP, or a name with several IP addresses.
-// Such an address may lead to the faulty node several times in a row.
+// This file helps a Client avoid a faulty node when several nodes share one address: a TCP load balancer, or a name
+// with several IP addresses. Each new connection to such an address may reach another node, but it may also reach the
+// faulty node several times in a row.
 //
-//   - The first four attempts of a call have "Prefer: require-leader", so a node that is cut off refuses
-//     at once and closes the connection. Once the call has tried each address, its later attempts let the
-//     node wait for a leader, if that wait ends a second before the deadline.
-//   - With only one address, the first four attempts also follow each other without a busy node's Retry-After.
-//   - New connections prefer the IP addresses that have not failed. If the handshakes take over 250 ms, the
-//     Client also dials the next IP address, or its only one again.
-//   - If a hedge succeeds at once at the only address, the Client hedges early for 30 s: up to four times
-//     for a call, each after 200 ms. Slow responses end that. Long calls get no early hedge, because it would
-//     repeat their work. A hedge of a request for several keys would waste keys, so such a request
-//     waits as if there were four addresses.
+//   - The first four attempts of a call send "Prefer: require-leader". A node that is cut off from the leader then
+//     refuses at once, and closes the connection. After these attempts, and once the call has tried each address, the
+//     call lets a node wait for a leader, provided that the wait ends a second before the deadline.
+//   - With only one address, the first four attempts ignore the Retry-After of a busy node, because the next attempt
+//     may reach another node.
+//   - New connections prefer the IP addresses that have not failed. If the handshakes take over 250 ms, the Client also
+//     dials the next IP address. If there is only one, the Client dials it again.
+//   - A hedge is a second attempt that starts while the first is still unanswered (see hedge.go). If the Client has one
+//     address and a hedge succeeds at once, the Client hedges early for the next 30 s: up to four times per call, each
+//     time after 200 ms. Slow responses turn that off. Long calls get no early hedge, because it would repeat their
+//     work. A request for several keys waits for the hedge delay of a Client with four addresses, because a needless
+//     hedge would waste keys.
 //
-// If Config.HTTPClient has a transport, that does the dials and handshakes in its own way.
+// If Config.HTTPClient has its own transport, that transport does the dials and handshakes in its own way.
 
 const (
 	// minSilence is how long a node must be silent before its connections are considered dead. A
@@ -45,9 +47,12 @@ func (t *attempt) avoidNode(err error) {
 		t.avoidIP()
 	}
 
-	// A node closes the connection with its refusal; one that stays open leads to a proxy, which
-	// chooses a node for each request. A new connection says nothing about those that have worked.
-	// With HTTP/2, net/http replaces a closed connection itself.
+	// If the node cannot serve requests, the client's other connections may lead to that node too, and should be
+	// replaced. Assume that only if both of these hold:
+	//   - The refusal closed this connection, as a node does. A connection that stays open leads to a proxy, which
+	//     chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection itself.)
+	//   - This connection had been used before. A refusal on a new connection says nothing about the older connections,
+	//     which have worked.
 	othersLeadThere := cannotServe(err) && t.closed && conn.Reused
 	if mayBeDead || othersLeadThere || errors.Is(err, errStale) {
 		t.node.reconnect(t.http)
@@ -66,9 +71,12 @@ func cannotServe(err error) bool {
 	return HasCode(err, CodeNoLeader) || HasCode(err, CodeStopped) || errors.Is(err, errStale)
 }
 
-// reconnect makes later requests use new connections, unless used has already been replaced.
-// Closing idle connections is not enough, because net/http keeps a dead HTTP/2 connection while it
-// has requests.
+// reconnect makes later requests to this address use new connections. used is the http.Client whose connections are
+// suspect. reconnect keeps the current http.Client if another call has already replaced used, or if the last reconnect
+// was too recent.
+//
+// Closing the idle connections is not enough, because net/http keeps a dead HTTP/2 connection as long as that
+// connection has open requests.
 func (n *node) reconnect(used *http.Client) {
 	old := used.Transport.(*connections)
 	age := time.Since(old.createdAt)

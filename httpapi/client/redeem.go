@@ -104,12 +104,11 @@ func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, 
 	return state, err
 }
 
-// Redeem uses a code once. reference, such as an order id, names the redemption: a retry with
-// it gets the same success at any later time. After ErrOutcomeUnknown, repeat the call or call
-// Undo.
+// Redeem uses a voucher code once. reference names this redemption, for example with an order id. A retry with the same
+// reference gets the same success at any later time. After ErrOutcomeUnknown, repeat the call or call Undo.
 //
-// The reference must be UTF-8, so encode a binary id, for example as hex. Other bytes are sent as
-// U+FFFD, and two references that differ only in such bytes share one use of the code.
+// The reference must be UTF-8, so encode a binary id, for example as hex. Redeem refuses any other reference with
+// CodeInvalidRequest.
 func (c *Client) Redeem(ctx context.Context, keyspace, code, reference string, opts ...Option) (r Redemption, err error) {
 	r.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/redeem", codeRequest{keyspace, code, reference}, opts, &r)
 	return r, err

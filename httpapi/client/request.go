@@ -37,9 +37,10 @@ type call struct {
 	// idempotencyKey is the same in all attempts. If it is "", a mutation is only retried if it
 	// has certainly not taken effect.
 	idempotencyKey string
-	// buffered marks a key request whose keys may come from the leader's memory. The first attempt uses its
-	// idempotency key, if any, only for voucher codes. Once a response may have been lost, the retries go
-	// through the log, so that keys are lost only once.
+	// buffered marks a request for keys that the leader may serve from its in-memory buffer. That is fast, but a retry
+	// gets different keys. If the first attempt has an idempotency key, the node uses it only for voucher codes. Once a
+	// response may have been lost, the retries go through the raft log, which can repeat its answer. So a call wastes
+	// keys at most once.
 	buffered bool
 	// takes is the number of keys that the call takes.
 	takes int
@@ -71,9 +72,9 @@ type call struct {
 	accept func(*answer) error
 }
 
-// idempotentCall returns a call for a change that has no second effect as long as its attempts
-// run one after the other, such as a change of membership. Its idempotency key only marks it as
-// retryable.
+// idempotentCall returns a call for a change that is safe to repeat as long as the attempts do not overlap, such as a
+// change of membership. The call therefore goes to one node at a time. It has an idempotency key only so that the
+// Client treats it as retryable.
 func idempotentCall(method, path string) *call {
 	return &call{method: method, path: path, idempotencyKey: keyOrNew(""), alone: true}
 }

@@ -83,9 +83,9 @@ func (o options) report(job RestoreJob) {
 	}
 }
 
-// StartRestore is [Client.Restore], but returns once a node has the backup. The job is already
-// done, and has no ID, if a restore with the same idempotency key has succeeded, or if some
-// nodes do not support jobs yet.
+// StartRestore is like [Client.Restore], but returns as soon as a node has received the backup, with a job that tracks
+// the rest of the work. In two cases the returned job is already done and has no ID: if a restore with the same
+// idempotency key has succeeded before, or if some nodes run a release without restore jobs.
 func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (job RestoreJob, err error) {
 	o := optionsOf(opts)
 	if floor > 0 {
@@ -146,9 +146,9 @@ func (c *Client) RestoreJobs(ctx context.Context, opts ...Option) ([]RestoreJob,
 	return list.Restores, err
 }
 
-// WaitRestore returns a job once it has ended; [RestoreJob.Err] tells whether it has failed. It
-// waits through outages of up to five minutes. If it returns an error, the job may still be
-// running.
+// WaitRestore waits until the restore job with this id has ended, and returns the job; [RestoreJob.Err] tells whether
+// the restore failed. WaitRestore keeps waiting through outages of up to five minutes. If WaitRestore itself returns an
+// error, the job may still be running.
 func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (RestoreJob, error) {
 	for wait, heard := minRestorePoll, time.Now(); ; wait = min(2*wait, maxRestorePoll) {
 		job, err := c.RestoreJob(ctx, id)

@@ -14,9 +14,9 @@ import (
 // Backups and restores can take any time, so they are limited by their context and not by
 // Config.Timeout.
 
-// Backup writes a backup of the cluster to w. It tries the next node if one fails before the
-// first byte. It returns nil only if the backup ends with its checksum. After an error, the
-// data written to w is unusable.
+// Backup writes a backup of the cluster to w. If a node fails before it has sent the first byte, Backup tries the next
+// node. Backup returns nil only if the data ends with the backup's checksum. After an error, the data written to w is
+// unusable.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	return c.download(ctx, nil, w, (*backupEnd).check)
 }
@@ -121,21 +121,26 @@ func WithFloor(keyspace string, position uint64) Option {
 	return func(o *options) { o.floors = append(o.floors, fmt.Sprintf("%s=%d", keyspace, position)) }
 }
 
-// WithAutoFloor declares that the cluster has lost writes, even if the backup is its own. The restore is
-// then a disaster, as that of another cluster's backup always is: it burns a wide margin in every key space,
-// and suspends the small ones.
+// WithAutoFloor tells a restore that the cluster has lost writes, so that callers may hold keys that the cluster knows
+// nothing about. kgs always assumes that for the backup of another cluster; with this option it does so for the
+// cluster's own backup too.
+//
+// To avoid issuing such keys again, the restore skips ("burns") a wide margin of keys in every key space, and suspends
+// the small key spaces; see KeyspaceChanges.Resume.
 func WithAutoFloor() Option {
 	return func(o *options) { o.floors = append(o.floors, "auto") }
 }
 
-// Restore restores the backup in file into the running cluster. Afterwards, no key below the
-// position floor is issued, in any key space without its own floor ([WithFloor]); 0 means no
-// floor. Retries use the same idempotency key, so the backup is restored only once.
+// Restore restores the backup in file into the running cluster. Retries use the same idempotency key, so the backup is
+// restored only once.
 //
-// Restore starts a job and waits for it. It only sends the file again if the node that received
-// it fails before the others have a copy. If ctx ends first, Restore takes up to two more
-// seconds to cancel the job. If that fails, the job may continue, and the error is
-// [ErrOutcomeUnknown].
+// Each key space issues its keys in a fixed order, and a key's position is its number in that order. After the restore,
+// no key with a position below floor is issued; 0 means no floor. floor applies to every key space that does not get
+// its own floor from [WithFloor].
+//
+// Restore starts a job and waits for it. Restore sends the file again only if the receiving node fails before the other
+// nodes have a copy. If ctx ends first, Restore takes up to two more seconds to cancel the job. If the cancellation
+// fails, the job may continue, and the error is [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
 	o := optionsOf(opts)
 	key := keyOrNew(o.idempotencyKey)

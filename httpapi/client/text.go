@@ -10,9 +10,12 @@ import (
 	"unicode/utf8"
 )
 
-// checkText refuses a request with a string that is not UTF-8, with the error that a node has for it. body
-// is the JSON of request. The node never sees such bytes, because encoding/json replaces each with U+FFFD.
-// Two different references would then be the same, and share one use of a voucher.
+// checkText returns an error if request contains a string that is not UTF-8. body is the JSON encoding of request. The
+// error is the one that a node sends for invalid UTF-8.
+//
+// The client must check this itself, because encoding/json replaces each invalid byte with U+FFFD before the node can
+// see it. For example, two different binary order ids could become the same reference, and both orders would then share
+// one use of a voucher code.
 func checkText(request any, body []byte) *Error {
 	if !bytes.Contains(body, []byte(`\ufffd`)) && !bytes.Contains(body, []byte("\ufffd")) {
 		return nil

@@ -10,9 +10,12 @@ import (
 	observer "github.com/kgs-cluster/kgs/internal/attempt"
 )
 
-// trustsNoAddress reports whether the certificate of every address has failed verification. A single
-// address may be a load balancer with other nodes behind it. So it gets several attempts, and all of the
-// call's time if it has ever answered.
+// trustsNoAddress reports whether the call should give up because the TLS certificate of every address has failed
+// verification.
+//
+// If the client has only one address, that may be a load balancer, whose other nodes may have valid certificates. So
+// the call first makes balancerTries attempts. If the address has ever answered, the call keeps trying until its
+// deadline.
 func (r *runningCall) trustsNoAddress() bool {
 	mayFindOtherNode := len(r.errs) == 1 && (r.attempts < balancerTries || r.client.answeredAt.Load() != nil)
 	return !mayFindOtherNode && r.all(isUnverified)

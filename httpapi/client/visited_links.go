@@ -47,9 +47,9 @@ func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit i
 	return read[VisitedLinks](ctx, c, "/v1/visits/top", query, append([]Option{patient}, opts...))
 }
 
-// VisitedLinkPages returns all links with a tag, or all for "", by key and with their visits in
-// a range. It leaves out bots unless q asks for them. Config.Timeout applies to each page, and
-// an error ends the sequence.
+// VisitedLinkPages returns, page by page, the links that have a tag, or all links if tag is "". The links are sorted by
+// key, and each comes with its visits in the time range of q. Visits of bots are left out unless q asks for them.
+// Config.Timeout applies to each page, and an error ends the sequence.
 func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery, opts ...Option) iter.Seq2[VisitedLinks, error] {
 	return func(yield func(VisitedLinks, error) bool) {
 		q := q

@@ -51,9 +51,9 @@ type VisitReport struct {
 	Zone        string    `json:"tz,omitzero"`
 	Bots        int       `json:"bots"` // in the range; Visits includes them unless WithoutBots
 	WithoutBots bool      `json:"without_bots,omitempty"`
-	// Approximate counts the visits from before command set 11 that may belong to another
-	// period, may lie on the other side of Since or Before, or may be bots although WithoutBots
-	// is true. They are only known by day or hour in UTC.
+	// Approximate counts the visits that this report may have misplaced. Older releases, before command set 11,
+	// recorded visits only by day or hour in UTC. Such a visit may belong to another period, may lie on the other side
+	// of Since or Before, or may be a bot's although WithoutBots is true.
 	Approximate int          `json:"approximate,omitempty"`
 	Details     VisitDetails `json:"details,omitzero"`
 }
@@ -117,9 +117,9 @@ func (r VisitReport) CountriesCSV() []byte {
 
 const unknownVisitsPath = "/v1/visits/unknown"
 
-// Visits returns the visits of the links that have a tag now, or of all links for "", in the
-// client's domain. After a restore or an upgrade, a large cluster may fail with
-// CodeIndexBuilding.
+// Visits returns a report of the visits to all links that currently have the tag, or to all links if tag is "". It
+// covers the client's domain. After a restore or an upgrade, the call may fail with CodeIndexBuilding until a large
+// cluster has built its index.
 func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (VisitReport, error) {
 	return read[VisitReport](ctx, c, "/v1/visits", q.valuesFor(tag), opts)
 }
