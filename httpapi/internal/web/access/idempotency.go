@@ -39,16 +39,18 @@ func LineIdempotency(c echo.Context, key string, line []byte) *pb.IdempotencyKey
 	return &pb.IdempotencyKey{Key: ownedKey(KeyOwner(c, key), key), Fingerprint: Fingerprint(c.Request(), line)}
 }
 
-// IsRepeat reports whether the node has an answer under the idempotency key. Checks that depend
-// on the domains do not apply to such a request: these may have changed since, and the request
-// will get the stored answer.
+// IsRepeat reports whether the request is a retry, which means that the node has stored an answer under its idempotency
+// key. The caller should then skip the checks that depend on the cluster's domains. The domains may have changed since
+// the first attempt, and the retry must still get the stored answer.
 func (a *Checker) IsRepeat(idem *pb.IdempotencyKey) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
-// Replacements returns how many of the keys that client.ReplacementKey derives from idem and
-// from the key of its deleted link are in use. Clients use them in order, so it takes a
-// logarithmic number of lookups.
+// Replacements returns how many times a client has created a deleted link again. idem is the idempotency key that
+// created the original link, and deleted is that link's key.
+//
+// The client creates replacement n under the idempotency key client.ReplacementKey(key, deleted, n), for n = 1, 2, 3
+// and so on. These numbers have no gaps, so a binary search finds the last one in use.
 func (a *Checker) Replacements(idem *pb.IdempotencyKey, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
 	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }

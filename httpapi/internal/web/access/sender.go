@@ -9,10 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 )
 
-// While an admin turns tokens on, some nodes require them and others do not. A client may send a request
-// to a node of one kind, and its retry to a node of the other. The retry finds the first answer only if both
-// nodes store it under the same owner. So a node that needs no token still takes the owner of idempotency
-// keys from a valid one. The token has no other effect there: it limits nothing, and owns no link or key.
+// This file keeps retries idempotent while an admin turns authentication on, when some nodes already require tokens and
+// others do not.
+//
+// A client may send a request to a node of one kind, and the retry to a node of the other kind. Answers are stored
+// under the idempotency key and the token's owner, so the retry finds the first answer only if both nodes use the same
+// owner. Therefore a node that requires no token still takes this owner from a valid token. The token has no other
+// effect on that node: it limits nothing, and owns no link or key.
 
 // sender is the bearer of a valid token that the request did not need.
 type sender struct {
@@ -56,9 +59,13 @@ func bearerOfKey(c echo.Context, key string) fsm.Bearer {
 	return s.Bearer
 }
 
-// noteDefaultKeyspace is for a request that names no key space. Here it means the default one, but at a
-// node that requires tokens it means that of the token. So the two must have different fingerprints, or a
-// retry there would get the positions of one key space as keys of the other.
+// noteDefaultKeyspace must be called for a request that names no key space. It matters only if this node requires no
+// token, but the request has a token that is limited to a key space, say "orders".
+//
+// This node then serves the request from the default key space, while a node that requires tokens would use "orders".
+// So noteDefaultKeyspace leaves "orders" out of the request's idempotency fingerprint, and the two nodes get different
+// fingerprints. Otherwise a retry at the other node would take the stored answer, whose key numbers belong to the
+// default key space, and turn them into keys of "orders".
 func noteDefaultKeyspace(c echo.Context) {
 	if s, ok := c.Get(senderKey).(*sender); ok && s.Keyspace != fsm.DefaultKeyspace {
 		s.Keyspace = ""

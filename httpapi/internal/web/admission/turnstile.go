@@ -18,11 +18,14 @@ const (
 	turnsPerThread = 8
 )
 
-// Turnstile returns the Cost of a cheap route that thousands of clients may call nonstop. They would
-// all wait in Go's run queue, and raft and the store would go to its end after each time slice and
-// each system call. The turnstile lets them wait on a channel instead.
+// Turnstile returns the Cost of a cheap route that thousands of clients may call nonstop.
 //
-// It refuses nobody, and needs no deadline, because a request does nothing while it has its turn.
+// Without a turnstile, the goroutines of all these requests would wait in Go's run queue. The goroutines of raft and
+// the store would then queue behind them after each time slice and each system call. With the turnstile, most of the
+// requests wait on a channel instead, and the run queue stays short.
+//
+// The turnstile refuses no request. It needs no deadline either, because a request holds its turn only while it yields
+// to the scheduler once, not while its handler runs.
 func Turnstile() Cost {
 	turns := make(chan struct{}, turnsPerThread*cores.Threads())
 

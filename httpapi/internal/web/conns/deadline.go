@@ -9,11 +9,13 @@ import (
 	"time"
 )
 
-// lazyConn postpones the setting of deadlines until they are needed. net/http changes them five
-// times per request and changes a runtime timer each time, which takes 5% of the time of a
-// redirect. Instead, lazyConn leaves a timer that expires too early in place; Read and Write
-// then compare the time with the real deadline and continue. It must wrap the connection below
-// TLS, because a TLS connection is unusable after a write has timed out.
+// lazyConn is a connection whose deadlines are cheap to change. net/http changes the deadlines five times per request.
+// On a plain connection, each change resets a runtime timer, which takes 5% of the time of a redirect.
+//
+// When a deadline moves to a later time, lazyConn only records the new deadline, and leaves the timer alone. If the
+// timer then fires too early, Read or Write sets it to the recorded deadline, and continues.
+//
+// lazyConn must wrap the connection below TLS, because a TLS connection is unusable after a write has timed out.
 type lazyConn struct {
 	net.Conn
 	read, write lazyDeadline
@@ -98,9 +100,10 @@ func (d *lazyDeadline) move() error {
 	return d.set(t)
 }
 
-// begin reports whether a call may start. After each request, net/http sets a deadline in the
-// distant past to interrupt a Read. After a quick handler that Read has not started yet, so
-// begin refuses it, and the timer can stay.
+// begin reports whether a Read or a Write may start. It returns false if the deadline is in the distant past.
+//
+// net/http sets such a deadline after each request, to interrupt its background Read. If the handler was quick, that
+// Read has not started yet. begin then makes the Read fail at once, so the timer need not be changed.
 func (d *lazyDeadline) begin() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

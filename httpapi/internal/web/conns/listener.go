@@ -37,15 +37,16 @@ const (
 	crowdedFor = time.Minute
 )
 
-// limitedListener limits the number of open connections, counts them, and warns when it reaches
-// the limit. A further connection then displaces those that have been idle the longest. So no
-// client keeps out others by opening connections. If all are busy, the new one waits until a
-// response has been sent, and later ones wait in the kernel's backlog. Refusing them would only
-// make their clients connect again.
+// limitedListener limits the number of open connections, counts them, and logs a warning when it reaches the limit.
 //
-// A displaced connection may have a request on its way, and its client cannot know whether that
-// had an effect. So on a crowded listener, responses ask clients that pause between requests to
-// close their connection.
+// At the limit, a new connection displaces others: the listener closes the connections that have been idle the longest.
+// So a client cannot keep others out just by opening connections. If no connection is idle, the new connection waits
+// until a response has been sent, and later connections wait in the kernel's backlog. Refusing them would only make
+// their clients connect again.
+//
+// A client may send a request just as its connection is displaced, and then cannot know whether the request had an
+// effect. So while connections may be displaced, the responses to clients that pause between requests ask these clients
+// to close their connection themselves (see ShouldClose).
 type limitedListener struct {
 	net.Listener
 	limit   int
@@ -145,9 +146,9 @@ func (l *limitedListener) remove(conn *countedConn) {
 // now returns the time since start. It is never 0.
 func (l *limitedListener) now() int64 { return int64(time.Since(l.start)) + 1 }
 
-// displaceIdle ends the connections that have been idle the longest. Finding them takes a scan
-// of all connections, so it ends a hundredth of the limit at once. It returns false if none is
-// idle.
+// displaceIdle makes room for new connections by closing the connections that have been idle the longest. Finding them
+// takes a scan of all connections, so it closes up to about 1% of the limit at once. It returns false if no connection
+// is idle.
 func (l *limitedListener) displaceIdle() (found bool) {
 	type idleConn struct {
 		*countedConn
@@ -222,9 +223,11 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite ends the response to a request that net/http will not read to its end, such as one
-// with a header that is too long. net/http closes the connection half a second later. If input
-// were unread then, the client would get a reset, which can destroy the response.
+// CloseWrite closes the sending side of the connection, and discards any further input.
+//
+// net/http calls CloseWrite after it has answered a request that it will not read to the end, such as a request with
+// too long a header. Half a second later, net/http closes the connection. If unread input remained then, the kernel
+// would send a TCP reset, and the client might lose the response.
 func (c *countedConn) CloseWrite() error {
 	go io.Copy(io.Discard, c.Conn) // until Close
 	return closeWrite(c.Conn)
@@ -272,9 +275,9 @@ func WithConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, countedOf(conn))
 }
 
-// ShouldClose reports whether the response should ask the client to close its connection:
-// either a new client is waiting, or this one pauses for so long that its connection could be
-// displaced.
+// ShouldClose reports whether the response to r should ask the client to close its connection. That is the case if a
+// new connection is waiting because the limit on connections is reached. It is also the case if the listener may soon
+// close idle connections to make room, and this client pauses long enough between requests to be affected.
 func ShouldClose(r *http.Request) bool {
 	conn, _ := r.Context().Value(connKey{}).(*countedConn)
 	return conn != nil && (conn.of.full.Load() || conn.of.crowded.Load() && conn.paused.Load())

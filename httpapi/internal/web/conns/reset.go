@@ -5,11 +5,12 @@ import (
 	"net/http"
 )
 
-// ResetUnlessFinished protects a response of unknown length to an HTTP/1.0 client, such as
-// nginx with its default settings. Only the end of the connection ends such a response, so one
-// that breaks off would look complete. Until finish is called, the kernel resets the connection
-// instead if the process dies. finish sends what is buffered, or resets the connection if err
-// is not nil.
+// ResetUnlessFinished lets an HTTP/1.0 client, such as nginx with its default settings, notice that a response of
+// unknown length was cut off. In HTTP/1.0, such a response ends when the connection closes, so a truncated response
+// would look complete.
+//
+// If the process dies before the caller calls finish, the kernel resets the connection instead of closing it normally.
+// finish(nil) flushes the response and restores the normal close. finish with an error resets the connection.
 func ResetUnlessFinished(w http.ResponseWriter, r *http.Request) (finish func(err error)) {
 	var tcp *net.TCPConn
 	if conn, _ := r.Context().Value(connKey{}).(*countedConn); conn != nil {

@@ -23,16 +23,20 @@ const (
 	sweepPause = 10 * time.Millisecond
 )
 
-// Streams bounds the memory of HTTP/2 requests. A connection can have hundreds of them open, and
-// each stays in memory until the client has taken its response. Beyond the limit, new requests are
-// refused, because closing a connection would cut off requests that may have had an effect. Only
-// connections with requests older than servingTime are closed, so that slow clients cannot keep their room.
+// Streams limits the memory that open HTTP/2 requests use. One connection can have hundreds of open requests, and each
+// stays in memory until the client has read its response. Streams is safe for concurrent use.
 //
-// Errors for which no handler runs, such as those for a missing token, have a limit of their own.
-// Beyond it, the connections with the oldest are closed. Streams is safe for concurrent use.
+// There are two separate limits:
 //
-// net/http answers malformed requests without calling a handler. Only the limits of their connection
-// and the server's WriteTimeout bound those, and the refusals of a client that reads nothing at all.
+//   - Requests that a handler serves (see Admit). At this limit, new requests are refused. Closing connections instead
+//     would cut off requests that may have had an effect. A connection is closed only if it has a request older than
+//     servingTime, so that slow clients cannot occupy the memory for ever.
+//   - Requests that only get an error, for example for a missing token (see Charge). At this limit, the connections
+//     with the oldest unread errors are closed.
+//
+// Streams does not count malformed requests, which net/http answers without calling a handler. Nor does it count the
+// refusals that pile up for a client that reads nothing at all. Both are bounded only by the limits of their connection
+// and by the server's WriteTimeout.
 type Streams struct {
 	served, failed pool
 	evicted        prometheus.Counter
@@ -67,9 +71,11 @@ func NewStreams(limit, window int64, evicted prometheus.Counter) *Streams {
 	}
 }
 
-// Admit reports whether there is room to serve a request, and then counts it until its stream is closed.
-// Otherwise the caller must refuse it without a body. Only the request's handler may call it, with the
-// ResponseWriter of net/http. It ignores HTTP/1.1, where the limit on connections is enough.
+// Admit reports whether there is enough memory to serve a request. If so, the request counts against the limit until
+// its stream is closed. If not, the caller must refuse the request with a response that has no body.
+//
+// Only the request's handler may call Admit, and w must be the original ResponseWriter of net/http. Admit always
+// accepts HTTP/1.1 requests, for which the limit on connections is enough.
 func (s *Streams) Admit(w http.ResponseWriter, r *http.Request) bool {
 	return s.charge(&s.served, w, r)
 }

@@ -15,9 +15,9 @@ const (
 	maxHashesPerUser = 32  // of these, from one token or address
 )
 
-// Hashing bounds the time and memory that password hashes take, so that raft and redirects
-// always have enough. It uses at most every second core, for half of the time. Clients take
-// turns.
+// Hashing limits the CPU time and the memory that password hashing takes, so that raft and redirects always have
+// enough. It uses at most half of the cores, and after each hash it pauses for as long as that hash took. Waiting
+// clients take turns.
 type Hashing struct {
 	slots   *Slots
 	batches *Slots

@@ -31,14 +31,14 @@ func ClientAt(address netip.Addr) Client {
 	return Client{Address: address}
 }
 
-// maxClients bounds the number of clients that each limit remembers. Beyond it, the clients
-// that were idle the longest are forgotten and start with a full budget. This weakens nothing:
-// a client that has so many addresses also has as many budgets.
+// maxClients bounds the number of clients that each rate limit remembers. Beyond that number, the clients that were
+// idle the longest are forgotten, and start again with a full budget. An attacker gains nothing by forcing that: it
+// takes so many addresses, and each of these addresses has a full budget anyway.
 const maxClients = 65_536
 
-// Rate gives each client a token bucket. It keeps them in two generations: an active client
-// moves to the young generation. When that is full it becomes the old one, and the previous old
-// one is dropped.
+// Rate is a rate limit with one token bucket for each client. To bound its memory, it keeps the buckets in two maps,
+// young and old. When a client is active, its bucket moves to young. When young is full, Rate drops the map old, and
+// young takes its place.
 type Rate struct {
 	rate  rate.Limit
 	burst int

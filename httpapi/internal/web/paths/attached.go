@@ -9,11 +9,10 @@ import (
 	"unicode/utf8"
 )
 
-// BareKey removes the characters that mail programs, chats and word processors attach to a
-// link: punctuation, brackets, quotes, slashes, spaces and invisible characters, even if they
-// are escaped twice. It also removes text that follows the link without a space, see
-// beginsText. It keeps a final "+", which requests the preview, and "_" and "-", which may
-// belong to the key.
+// BareKey removes from a key the characters that mail programs, chats and word processors attach to the end of a link.
+// For example, "abc)." becomes "abc". These characters are punctuation, brackets, quotes, slashes, spaces and invisible
+// characters, even if they are escaped twice. BareKey also removes text that follows the link without a space; see
+// beginsText. It keeps a final "+", which requests the preview, and "_" and "-", which may belong to the key.
 func BareKey(key string) string {
 	if end := strings.IndexFunc(key, beginsText); end > 0 {
 		key = key[:end]
@@ -37,9 +36,9 @@ func BareKey(key string) string {
 	return bare + rest[:len(rest)-len(strings.TrimLeft(rest, "_-"))]
 }
 
-// beginsText reports whether r starts the markup or the text after a link, or a query or a fragment
-// that a program has escaped. A space does not: "summer sale" is more likely a mistyped alias than
-// the link "summer".
+// beginsText reports whether the character r marks the end of the key in a requested path. Such a character starts
+// markup or prose that follows the link, or starts a query or a fragment that some program has escaped. A space does
+// not end the key: "summer sale" is more likely a mistyped alias than the link "summer".
 func beginsText(r rune) bool {
 	return strings.ContainsRune("?#&<>\"[])|—\r\n", r) ||
 		r >= 0x2e80 && r != utf8.RuneError && !unicode.Is(unicode.Cf, r) // from CJK Radicals Supplement

@@ -63,9 +63,11 @@ func IsSiteFile(key string) bool { return strings.Contains(key, ".") && siteFile
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
 
-// everyday words can be aliases, but are not issued as keys, because visitors would take them
-// for pages of the site. Every release must skip the same words: a node computes the keys for a
-// retried request again, from their positions.
+// everyday lists words that can be aliases, but that kgs never issues as keys, because visitors would mistake them for
+// pages of the site.
+//
+// The list must be the same in every release. To answer a retry, a node computes the keys again from their stored
+// numbers, and it must skip the same keys as the node that answered first.
 var everyday = []string{
 	"account", "admin", "api", "assets", "auth", "cluster", "debug", "favicon", "help", "keys", "keyspaces", "kgs", "links",
 	"login", "logout", "openapi", "pprof", "preview", "public", "robots", "signup", "static", "status", "token", "tokens", "version",

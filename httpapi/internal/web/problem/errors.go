@@ -77,11 +77,11 @@ func (r errorRow) detail(err error) string {
 	return strings.TrimPrefix(err.Error(), general+": ")
 }
 
-// problem returns the problem for an error that matches the row.
+// problem converts err, which must match the row, to the error that the client sees.
 //
-// A refusal of the state machine has only an error code and a text. So problem parses facts, such as the name
-// of a domain, out of the text. That is safe because the text is replicated, and so cannot be reworded
-// freely.
+// Some of these errors have extra fields, such as the name of a domain. The state machine reports only an error code
+// and a text, so this method parses the fields out of the text. That is safe because the text is part of the replicated
+// state, and so cannot be reworded freely.
 func (r errorRow) problem(err error) *Error {
 	p := &Error{Kind: r.kind, Detail: r.detail(err)}
 	_, stored, _ := strings.Cut(err.Error(), r.err.Error()+": ")

@@ -64,11 +64,12 @@ func BodyRead(c echo.Context, began time.Time) {
 	}
 }
 
-// Queue calls wait, which waits for a slot, and makes sure that the request keeps enough time for
-// its work. Otherwise each request in a long queue would start just before its deadline, and fail.
+// Queue calls wait, which waits for a free slot, and limits that wait so that the request keeps enough time for its
+// work. Otherwise each request in a long queue would start just before its deadline, and fail.
 //
-// A client that has sent X-Kgs-Timeout gives up soon after that time, so the wait may take half of
-// what is left. For other clients it may take all of it, and does not count.
+// A client that has sent X-Kgs-Timeout gives up soon after that timeout, so its request may wait for only half of the
+// remaining time. Any other request may wait for all of the remaining time, and its deadline is then extended by the
+// time that it has waited.
 func Queue(ctx context.Context, r *http.Request, wait func(context.Context) error) error {
 	d, ok := ctx.Value(selfKey{}).(*Context)
 	if !ok {

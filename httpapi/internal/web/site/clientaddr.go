@@ -10,10 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// ClientAddress returns the address that a request comes from: the peer of the connection, or
-// the client that a trusted proxy names in X-Forwarded-For or Forwarded. A proxy that writes
-// one of them passes on the visitor's own text in the other, so neither counts if they
-// disagree. The result is the zero Addr if the connection has no IP address.
+// ClientAddress returns the IP address that a request comes from. That is the peer of the connection or, if the peer is
+// a trusted proxy, the client named in X-Forwarded-For or Forwarded. The result is the zero Addr if the connection has
+// no IP address.
+//
+// If the two headers name different clients, ClientAddress returns the proxy's address. A proxy may write only one of
+// the headers and pass the other on unchanged, so the visitor could have forged either.
 func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	peer := peerAddress(r)
 	if !s.trusts(peer) {
@@ -25,9 +27,11 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	return peer
 }
 
-// reportedClients returns the clients in X-Forwarded-For and Forwarded. A header that names
-// only trusted proxies takes its client from the other one, because the outer proxies of a
-// chain may not write it.
+// reportedClients returns the client according to X-Forwarded-For (legacy) and according to Forwarded (standard). proxy
+// is the peer of the connection.
+//
+// If one header is absent or names only trusted proxies, both results come from the other header. In a chain of
+// proxies, the outer proxies, which see the real client, may write only one of the two headers.
 func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, standard netip.Addr) {
 	lines := r.Header["X-Forwarded-For"]
 	legacy, inLegacy := s.clientIn(lines, proxy)
@@ -41,10 +45,14 @@ func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, stand
 	return legacy, legacy
 }
 
-// clientIn returns the last untrusted address in the lines that the proxy at address has sent.
-// Each proxy appends its own client, so a client can forge everything before that. If all
-// addresses are trusted, it returns the first one and false. The search stops at an item that
-// is not an address, and returns the proxy that sent it.
+// clientIn finds the client in the lines of a forwarding header. address is the trusted proxy that sent the request.
+//
+// Each proxy appends the address of its own peer, so clientIn reads from the end, and returns the first address that is
+// not a trusted proxy. The client could have forged anything before that address. For example, if only 10.0.0.1 is
+// trusted, the client in "1.1.1.1, 2.2.2.2, 10.0.0.1" is 2.2.2.2.
+//
+// If clientIn meets an item that is not an address, it returns the proxy that wrote the item. If all addresses are
+// trusted, it returns the leftmost address and false.
 func (s *Site) clientIn(lines []string, address netip.Addr) (_ netip.Addr, found bool) {
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest, more := lines[i], true; more; {
@@ -69,9 +77,9 @@ func (s *Site) clientIn(lines []string, address netip.Addr) (_ netip.Addr, found
 	return address, false
 }
 
-// ClientName returns ClientAddress for the log, with the port if the client is connected
-// directly. If the headers disagree, it adds both clients, so that a visitor cannot hide behind
-// the proxy.
+// ClientName describes the client of a request for the log. It is ClientAddress, with the port if the client is
+// connected directly. If X-Forwarded-For and Forwarded name different clients, the result shows the proxy and both
+// clients, so that a visitor cannot hide behind the proxy by forging one header.
 func (s *Site) ClientName(r *http.Request) string {
 	peer := peerAddress(r)
 	if !s.trusts(peer) {
@@ -127,9 +135,10 @@ func (s *Site) Country(r *http.Request) string {
 	return s.countryOf(s.ClientAddress(r))
 }
 
-// scheme returns the scheme that the client used: with this node, or with the proxy in front of
-// it. Without trusted proxies, any client may state its scheme. Like Host, the scheme only
-// changes the short URLs in the response to that client; see FixesShortURLs.
+// scheme returns "http" or "https", whichever the client used to reach this node or the proxy in front of it.
+//
+// If no trusted proxies are configured, scheme believes the forwarding headers of any client. That is harmless: like
+// the Host header, the scheme affects only the short URLs in the response to that same client; see FixesShortURLs.
 func (s *Site) scheme(r *http.Request) string {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
 		if schemes := slices.Concat(r.Header["X-Forwarded-Proto"], forwarded(r.Header, "proto")); len(schemes) > 0 {
@@ -164,9 +173,9 @@ func forwarded(header http.Header, name string) (values []string) {
 	return values
 }
 
-// reportedHosts returns the last host in X-Forwarded-Host and in Forwarded, as far as a trusted
-// proxy has sent them. Unlike the scheme, the host selects a link, so the proxy must be
-// configured.
+// reportedHosts returns the last host in X-Forwarded-Host and the last host in Forwarded, if present. It returns nil
+// unless the request comes from a configured trusted proxy. That is stricter than for the scheme, because the host
+// selects the domain, and so decides which link a key means.
 func (s *Site) reportedHosts(r *http.Request) (hosts []string) {
 	if len(s.trusted) == 0 || !s.trusts(peerAddress(r)) {
 		return nil

@@ -16,21 +16,23 @@ func (s *Site) IsCrossOrigin(r *http.Request) bool {
 	return s.pages.Check(r) != nil || s.isRebound(r)
 }
 
-// isRebound reports whether a request comes from a DNS rebinding attack: the page of another
-// site, under a domain name that now resolves to this machine. The browser then considers the
-// page to be of the node's own origin.
+// isRebound reports whether a request comes from a DNS rebinding attack. In such an attack, a browser loads the page of
+// another site, whose domain name is then made to resolve to this machine. The browser now treats the node as the
+// page's own origin, and lets the page call the API.
 //
-// Such a name contains a dot, is not one of ours, and is used with the node's own port at a
-// loopback address. Other addresses require TLS, for which the attacker has no certificate, or
-// --insecure. Requests through a proxy on this machine have another port or an https origin.
-// Clients other than browsers send no Origin header with changes, and do not call themselves
-// Mozilla.
+// A request counts as such an attack if all of these hold:
+//
+//   - It comes from a browser. Other clients send no Origin header with changes, and do not call themselves Mozilla.
+//   - It has arrived at a loopback address. Other addresses require either TLS, for which the attacker has no
+//     certificate, or --insecure.
+//   - Its Host has the node's own port. Requests through a proxy on this machine have another port, or an https origin.
+//   - The name in its Host contains a dot, and is not one of this service's names.
 func (s *Site) isRebound(r *http.Request) bool {
 	byBrowser := strings.HasPrefix(r.Header.Get("Origin"), "http://")
 	if r.Method == http.MethodGet || r.Method == http.MethodHead { // without an Origin
-		// Some browsers let a page replace User-Agent, but still add Accept-Language. Node.js
-		// sends that too, along with Sec-Fetch-Mode, which browsers only send to HTTPS and
-		// localhost.
+		// Recognize a browser by its User-Agent. Some browsers let a page replace that header, but they still add
+		// Accept-Language. Node.js sends Accept-Language too, but together with Sec-Fetch-Mode, which browsers send
+		// only to HTTPS and localhost.
 		byBrowser = strings.HasPrefix(r.UserAgent(), "Mozilla/") ||
 			r.Header["Accept-Language"] != nil && r.Header["Sec-Fetch-Mode"] == nil
 	}

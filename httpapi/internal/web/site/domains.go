@@ -30,9 +30,10 @@ func hostName(authority string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// servedAt is domainAt, but also returns a deleted domain that has had links. Its printed short URLs must
-// not lead to the default domain's links with the same keys. The exception is a host that this node's
-// settings give to the default domain.
+// servedAt returns the added domain that is served at a host and port, or "" for the default domain. Unlike domainAt,
+// it also returns a deleted domain that once had links. Otherwise the printed short URLs of that domain would lead to
+// the default domain's links with the same keys. A deleted domain does not count if this node's settings give its host
+// to the default domain.
 func (s *Site) servedAt(set *fsm.DomainSet, authority string) string {
 	if domain := domainAt(set, authority); domain != "" || set == nil {
 		return domain

@@ -34,13 +34,15 @@ func (h *shownHosts) mayHave(name string) bool {
 	return has || h.count.Load() >= maxShownHosts
 }
 
-// MayServeDefault reports whether short URLs of the default domain may have been handed out under a host
-// that ServesDefault does not know.
+// MayServeDefault reports whether the host name may be in short URLs of the default domain that clients have received,
+// although ServesDefault does not know that host. Adding the host as a new domain would break these short URLs.
 //
-// Without a base URL, each client gets short URLs under the host that it has used, at any node. So any host
-// may be in use. The exception is a cluster that somebody tries out: it needs no tokens (guarded is false),
-// expects no proxy, and r has arrived over the loopback interface. There only the hosts count that this
-// process has sent.
+// That can happen only without a base URL. Each client then gets short URLs under whichever host it used to reach a
+// node, so any host may be in use.
+//
+// The exception is a cluster that somebody is only trying out: it needs no tokens (guarded is false), it has no trusted
+// proxies, and r has arrived over the loopback interface. There, a host counts only if this process has sent a short
+// URL with that host.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false

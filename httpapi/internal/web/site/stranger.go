@@ -10,9 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// SignOfStranger returns what shows that a request may come from another machine, directly or
-// through a proxy, such as "uses HTTP/1.0". It returns "" if nothing does. A proxy that only passes
-// on bytes leaves no sign.
+// SignOfStranger looks for a sign that a request may come from another machine, directly or through a proxy. It returns
+// a description of the first sign, such as "uses HTTP/1.0, as proxies do", or "" if there is none. A proxy that only
+// passes on bytes leaves no sign.
 func SignOfStranger(r *http.Request) string {
 	if peer := peerAddress(r); peer.IsValid() && !peer.IsLoopback() { // a Unix socket has no address
 		return "comes from " + peer.String()
@@ -43,9 +43,9 @@ func isForwardingHeader(name string) bool {
 	return strings.HasPrefix(name, "X-Forwarded-")
 }
 
-// namesThisMachine reports whether the Host of a request is that of a direct caller. Such a caller
-// names the node's port under any name, or loopback at any port if it uses a tunnel of its own. Most
-// proxies pass on the public name instead.
+// namesThisMachine reports whether the Host header of a request looks as if the caller connected directly, not through
+// a proxy. A direct caller's Host has the node's own port, with any name. If the caller uses a tunnel of its own, Host
+// has a loopback name or address, with any port. Most proxies pass on the site's public name instead.
 func namesThisMachine(r *http.Request) bool {
 	host, port := weburl.CutPort(r.Host)
 	if own, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok && port == ":"+strconv.Itoa(own.Port) {

@@ -71,9 +71,9 @@ func (s *Site) CheckNewTarget(raw string, r *http.Request) error {
 // IsShortURLOf reports whether a target is the short URL of the link with this ID, at any address of
 // this service. A query, a fragment and the characters that a visit ignores after a key do not count.
 func (s *Site) IsShortURLOf(id, raw string, r *http.Request) bool {
-	// With a base URL, the request's Host may be another site that passes only API calls on. For
-	// example, example.com/kgs leads to the API, but example.com/pricing is that site's own page.
-	// So only the address at which the node has accepted the connection counts in its place.
+	// If the node has a base URL, do not treat the request's Host as an address of this service. Host may be another
+	// site that forwards only API calls: for example, example.com/kgs leads to the API, but example.com/pricing is that
+	// site's own page. Use the local address of the connection in place of Host.
 	if s.baseURL != "" {
 		r = r.WithContext(r.Context()) // a copy
 		r.Host = ""

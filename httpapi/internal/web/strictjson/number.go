@@ -11,9 +11,9 @@ import (
 // shortNumber matches the numbers of JSON that are cheap to convert exactly.
 var shortNumber = lazy.Regexp(`^-?(0|[1-9]\d{0,39})(\.\d{1,40})?([eE][+-]?\d{1,3})?$`)
 
-// asInteger returns a whole number such as 10.0 or 1.0E7 in the only form that encoding/json reads
-// into an integer. Libraries that keep all numbers as floats write the other forms, and JSON Schema
-// counts them as integers. ok is false for any other value.
+// asInteger rewrites a whole number such as 10.0 or 1.0E7 as plain digits, the only form that encoding/json reads into
+// an integer. Libraries that keep all numbers as floats write whole numbers like that, and JSON Schema counts them as
+// integers. ok is false if raw is not a whole number.
 func asInteger(raw json.RawMessage) (integer json.RawMessage, ok bool) {
 	if !shortNumber().Match(raw) {
 		return nil, false

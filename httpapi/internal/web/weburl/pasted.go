@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// TrimInvisible removes the invisible characters that a chat or a page has put around a copied URL,
-// such as a zero-width space or a mark of direction. With one at its end, a URL looks right, but
-// leads to another page.
+// TrimInvisible removes the invisible characters that a chat or a web page has put around a copied URL, such as a
+// zero-width space or a left-to-right mark. A URL that ends with such a character looks right, but leads to another
+// page.
 func TrimInvisible(raw string) string {
 	raw = strings.TrimLeftFunc(raw, isInvisible)
 
