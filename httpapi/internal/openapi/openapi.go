@@ -41,8 +41,8 @@ func NewHandler(routes func() []router.Route, version, prefix string) router.Han
 	}
 }
 
-// document is the OpenAPI document as it is maintained. It leaves out what the route table and
-// package problem define; build adds it: the role for each operation, the error codes that every
+// document is the hand-written part of the OpenAPI document. The function build adds the rest from the route table and
+// from the error kinds in the package named problem: the role that each operation needs, the error codes that any
 // operation may return, and the responses for these codes.
 //
 //go:embed openapi.yaml

@@ -70,9 +70,9 @@ func texts(n *yaml.Node) []string {
 	return respond.List(n.Content, func(element *yaml.Node) string { return element.Value })
 }
 
-// nodeOf returns the node for a string, an int, or a list or map of such values. It sorts the
-// members of a map. Node.Encode would write the value as text and parse that, which takes ten
-// times as long.
+// nodeOf converts a string, an int, or a list or map of such values to a YAML node. The members of a map are sorted by
+// name. yaml.Node.Encode could do the same, but it writes the value as text and parses that text, which takes ten times
+// as long.
 func nodeOf(value any) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.SequenceNode}
 	switch value := value.(type) {

@@ -37,11 +37,11 @@ func (r Route) IsLimited() bool {
 	return strings.HasPrefix(r.Path, "/v1/") || paths.IsShlink(r.Path) && !r.IsPublic()
 }
 
-// NeedsInit reports whether an uninitialized cluster refuses the route.
+// NeedsInit reports whether a cluster refuses the route until an admin has initialized the cluster.
 //
-// The cluster refuses reads too: if it replaces a lost cluster, "no such link" and an empty export are wrong
-// answers. And a node that has lost its disk must not accept changes of tokens or members that are meant for the
-// healthy cluster beside it.
+// That includes reads. An empty cluster may be the replacement of a lost cluster, and "no such link" or an empty export
+// would then be wrong answers. It also includes changes of tokens and members. A node that has lost its disk may look
+// like a new cluster, and must not accept changes that are meant for its healthy former cluster.
 func (r Route) NeedsInit() bool {
 	switch r.Path {
 	case "/v1/cluster", "/v1/cluster/watch", "/v1/cluster/init", "/v1/cluster/restores", "/v1/cluster/restores/:id",

@@ -183,9 +183,9 @@ func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
 	return r, nil
 }
 
-// backupBody sets a new deadline for each read and remembers the error that ended the body.
-// After the end it sets no deadline: net/http then waits for the client to disconnect, and
-// would mistake an expired deadline for that.
+// backupBody reads an uploaded backup. It sets a new deadline for each read, and remembers the error that ended the
+// body. Once the body has ended, backupBody sets no more deadlines. net/http then reads from the connection to detect a
+// disconnect, and would mistake an expired deadline for a disconnect.
 type backupBody struct {
 	body    io.Reader
 	control *http.ResponseController

@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// watchPeriod is the interval at which the cluster's state is read, and so the minimum time
-// between two events of a type. Heartbeats have the same interval, so that the web UI notices a
-// hung node within seconds.
+// watchPeriod is how often the cluster's state is read for the streams of /v1/cluster/watch. So it is also the minimum
+// time between two events of the same type. The streams send heartbeats at the same interval, so that the web UI
+// notices a hung node within seconds.
 const watchPeriod = time.Second
 
 // Watch is GET /v1/cluster/watch: server-sent events with this node's view of the cluster. The

@@ -24,9 +24,9 @@ type Config struct {
 	// PageURL is the address of /ui/ in people's browsers. The provider must know it as a
 	// redirect URI.
 	PageURL string
-	// Roles are rules such as group:staff=write, domain:example.org=read or
-	// email:ann@example.org=editor@go.example.org. A person gets the highest role among the
-	// rules that match, and no session without one.
+	// Roles are rules that give roles to people, such as group:staff=write, domain:example.org=read or
+	// email:ann@example.org=editor@go.example.org. A person gets the highest role among the rules that match. If no
+	// rule matches, the person cannot sign in.
 	Roles []string
 	// GroupsClaim is the claim with a person's groups, or a path such as realm_access.roles.
 	// Default: groups.

@@ -15,9 +15,11 @@ import (
 // errStale means that an authorization code cannot be redeemed, or not with this verifier.
 var errStale = errors.New("the code has expired, was used, or belongs to another sign-in")
 
-// exchange redeems a code. Until one way to send the client secret has worked, it tries both.
-// Package oauth2 would do that too, but report only the second refusal, which says that the
-// first attempt has spent the code.
+// exchange trades an authorization code for tokens at the identity provider. Providers expect the client secret either
+// in a header or in the body. exchange tries both ways until one has worked, and then keeps to that way.
+//
+// Package oauth2 can try both ways too, but it reports only the second error. That error may say only that the first
+// attempt used up the code, which hides the real cause.
 func (d *discovery) exchange(ctx context.Context, code, verifier string) (*oauth2.Token, error) {
 	try := func(style oauth2.AuthStyle) (*oauth2.Token, error) {
 		config := *d.oauth

@@ -166,9 +166,11 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	return said, p.addUserInfo(ctx, d, token, said)
 }
 
-// addUserInfo completes the claims of an ID token, because some providers put the address or
-// the groups only into the user info. It fails only if the person might get another owner or
-// role without them.
+// addUserInfo adds the claims from the provider's user info endpoint to said, the claims of an ID token. Some providers
+// put the email address or the groups only into the user info.
+//
+// If the user info cannot be fetched, addUserInfo returns an error only if the missing claims could change the person's
+// role or owner name. Otherwise it logs a warning, and the sign-in uses the ID token alone.
 func (p *provider) addUserInfo(ctx context.Context, d *discovery, token *oauth2.Token, said claims) error {
 	hasEmail := said["email"] != nil
 	settled := hasEmail && (said["email_verified"] != nil || p.AlwaysTrustEmail) // or the user info may call it unverified

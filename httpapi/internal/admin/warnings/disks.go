@@ -37,9 +37,9 @@ func (l *List) checkDisks(f Facts) {
 	}
 }
 
-// checkDamage warns about the nodes that run with a damaged file. A running node does not need some
-// files, such as Pebble's manifest, without which it cannot start. So its data must be elsewhere before
-// it stops.
+// checkDamage warns about each node that is running with a damaged file. Such a node may be unable to start again: for
+// example, it needs Pebble's manifest to start, but not to keep running. So the warning tells the admin to save the
+// data before the node stops.
 func (l *List) checkDamage(f Facts) {
 	for _, n := range f.Status.Nodes {
 		if !isDamaged(n) {
@@ -62,9 +62,12 @@ func (l *List) checkDamage(f Facts) {
 
 func isDamaged(n cluster.NodeStatus) bool { return n.Report != nil && n.Report.Damage != "" }
 
-// damageAdvice says how to repair a running node. A rejoin needs a majority without the node. One of
-// two voters has that only if it has left while it ran. A backup reads all rows, so it stops a node
-// whose rows are damaged.
+// damageAdvice tells the admin how to repair a node that is running with a damaged file.
+//
+// The usual repair is to stop the node and let it rejoin, which needs a majority of voters without that node. With only
+// two voters, the other voter is no majority by itself, so the damaged node must leave the cluster while it still runs.
+// Where possible, the backup should come from another node: a backup reads all rows, and a node stops if it reads a
+// damaged row.
 func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string {
 	var others, healthy int
 	for _, n := range nodes {

@@ -33,9 +33,9 @@ var (
 	errSlow     = tooLarge("reading the file takes more than %v", maxTime)
 )
 
-// readAtMost reads all of r, and returns tooLong if that is more than limit bytes. It allocates
-// the expected size at once, because growing would double the memory; if that is negative, the
-// limit.
+// readAtMost reads all of r, and returns the error tooLong if r has more than limit bytes. It allocates a buffer of the
+// expected size at once, because a growing buffer would need twice the memory. If expected is negative, which means
+// unknown, it allocates limit bytes.
 func readAtMost(r io.Reader, expected, limit int64, tooLong error) ([]byte, error) {
 	if expected < 0 || expected > limit {
 		expected = limit

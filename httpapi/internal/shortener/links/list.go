@@ -168,9 +168,9 @@ func isRanked(next string) bool {
 // maxEmptyPages bounds how many empty pages of the node one request reads.
 const maxEmptyPages = 10
 
-// findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages.
-// If few links match, the node may return empty pages before the last one. Index and total
-// are those of the first.
+// findLinks returns the next page of a list of links, and skips empty pages. The node scans a limited number of links
+// for each page, so a page before the last can be empty if few links match. findLinks reads up to maxEmptyPages pages
+// to find one with a link. The log index and the total of the result come from the first page that it read.
 func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	list, err := h.Node.List(ctx, level, q)
 	isFirst := q.After == ""

@@ -31,12 +31,12 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 	})
 }
 
-// setHash sets hash to that of the password in body.
+// setHash stores the slow hash of the password in body in *hash.
 //
-// It also replaces the fingerprint in idem, because a fast hash of the body would let anyone
-// with the log try passwords quickly. The new one covers the rest of the body and the slow
-// hash. A retry must arrive at the same hash on any node, so the salt is then derived from the
-// idempotency key and the rest of the request.
+// If the request has an idempotency key, setHash also replaces idem.Fingerprint. The usual fingerprint is a fast hash
+// of the whole body, so anyone who can read the raft log could use it to try passwords quickly. The new fingerprint
+// covers the slow hash and the body without the password. A retry must get the same fingerprint on any node, so the
+// salt is not random then, but derived from the idempotency key and the rest of the request.
 func (h *Handler) setHash(ctx context.Context, c echo.Context, body []byte, hash *string, idem *pb.IdempotencyKey) error {
 	text, rest, err := cutPassword(body)
 	if err != nil {

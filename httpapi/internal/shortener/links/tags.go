@@ -102,9 +102,11 @@ func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkReques
 	return h.runBulk(ctx, c, req, edit.action)
 }
 
-// StoredTag returns the one tag that is meant when a tag is renamed or deleted: the typed one
-// if a link has it, else its clean form. A filter matches both, but the list of tags shows them
-// as two.
+// StoredTag returns the stored tag that a user means who renames or deletes the tag typed. That is typed itself if some
+// link has exactly this tag, and otherwise the normalized spelling of typed (see tagname.Clean).
+//
+// A filter would match both spellings. But the list of tags shows them as two tags, so a rename or a deletion must
+// affect only one of them.
 func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	spellings := tagname.Spellings(typed)
 	if len(spellings) == 1 {
@@ -119,9 +121,9 @@ func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	return spellings[1], nil
 }
 
-// RetagStep is one step of a bulk action that removes stored tags and adds others. It covers
-// the links with this tag whose keys are greater than after. next is "" if it has reached the
-// last one.
+// RetagStep runs one step of a bulk action that changes the tags of links. It visits the links that have tag and whose
+// keys sort after the argument after. From each link it removes the tags in remove, spelled exactly as they are stored,
+// and adds the tags in add. Pass next as after to run the next step; next is "" after the last link.
 func (h *Handler) RetagStep(ctx context.Context, c echo.Context, tag, after string, remove, add []string) (result BulkResult, next string, err error) {
 	edit := bulkEdit{remove: remove, add: add, exact: true}
 	step, err := h.stepBulk(ctx, c, bulkRequest{filter: fsm.LinkFilter{Tags: []string{tag}}, after: after}, edit.action)

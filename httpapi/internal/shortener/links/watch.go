@@ -99,9 +99,9 @@ var closedChannel = func() chan struct{} {
 	return c
 }()
 
-// watchAfter returns the last event that the client has seen; the zero value starts with new
-// changes. The header takes precedence, because a browser that reconnects sends it along with
-// the original query.
+// watchAfter returns the id of the last event that the client has seen, from the header Last-Event-ID or the query
+// parameter "after". Without either, it returns the zero value, and the watch starts with new changes. The header takes
+// precedence, because a browser that reconnects sends the header along with its original, outdated query.
 func watchAfter(r *http.Request) (after fsm.ChangeID, err error) {
 	query := r.URL.Query()
 	name, text := "Last-Event-ID", r.Header.Get("Last-Event-ID")

@@ -19,10 +19,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// lookUp returns the link for a key, with the key as stored, if it currently redirects. If
-// isVisit is true, the log counts a visit of a link with limited visits, unless the request
-// comes from a crawler or a prefetching browser. All lookups by key that need no token must use
-// lookUp, because each reveals whether the key has a link, and short keys can be guessed.
+// lookUp returns the link for a key if that link currently redirects. at is the key as it is stored. If isVisit is true
+// and the link has a visit limit, lookUp uses up one visit through the raft log, unless the request comes from a
+// crawler or a prefetching browser.
+//
+// Every route that looks up a key without a token must use lookUp, which limits the rate of misses. Each such lookup
+// reveals whether the key has a link, and short keys can be guessed.
 func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisit bool) (at string, link *pb.Link, err error) {
 	if h.missLimits != nil {
 		if err := h.limitMisses(c.Request()); err != nil {
@@ -53,9 +55,10 @@ func neverExisted(err error) bool {
 	return err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted)
 }
 
-// checkLimits returns the link if it currently redirects. If its visits are limited and isVisit
-// is true, the log counts this one. HEAD requests, previews, uninvited bots and visitors who
-// still need a password do not count.
+// checkLimits returns the link if it currently redirects, and otherwise an error, for example if it has expired. If the
+// link has a visit limit and isVisit is true, checkLimits uses up one visit through the raft log. No visit is used up
+// by HEAD requests, previews, prefetches, bots that follow links on their own, or visitors who have yet to enter the
+// password.
 func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, h.node.Now().UnixMilli()) != nil && !h.Health.Leaderless() {
 		// The limit may have been changed through another node. Without a leader, the local

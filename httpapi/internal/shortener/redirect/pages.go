@@ -179,9 +179,9 @@ func AppendProblemPage(buf *bytes.Buffer, header http.Header, p *problem.Error, 
 	}{p.Kind.Status, p.Kind.Title, text})
 }
 
-// Robots is GET /robots.txt. It allows short links. Otherwise search engines would list them as
-// bare URLs, since they could see neither the target nor a noindex, and chat programs would
-// show no previews.
+// Robots is GET /robots.txt. It allows crawlers to fetch short links. If it forbade that, search engines could see
+// neither a link's target nor a noindex directive, and would list the bare short URL. Chat programs would show no
+// previews either.
 func Robots(_ context.Context, c echo.Context) error {
 	c.Response().Header()["Cache-Control"] = []string{"public, max-age=86400"}
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("User-agent: *\nDisallow: /v1/\nDisallow: /rest/\nDisallow: /ui/\n"))

@@ -21,9 +21,10 @@ func originalPath(r *http.Request) string {
 	return r.URL.EscapedPath()
 }
 
-// fillIn replaces the placeholders in a target. In its query, it escapes the values. Elsewhere,
-// a slash before the placeholder merges with that of the path. fillIn returns "" if the values
-// are too long for a URL.
+// fillIn replaces the placeholders {DOMAIN} and {ORIGINAL_PATH} in the URL target with domain and path. In the query of
+// target, the values are query-escaped. Elsewhere, a slash before the placeholder merges with the leading slash of
+// path: "/old/{ORIGINAL_PATH}" becomes "/old/abc" for the path "/abc". fillIn returns "" if the values are too long for
+// a URL.
 func fillIn(target, domain, path string) string {
 	beforeFragment, _, _ := strings.Cut(target, "#")
 	beforeQuery, _, _ := strings.Cut(beforeFragment, "?")

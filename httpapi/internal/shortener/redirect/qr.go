@@ -28,9 +28,9 @@ const (
 // qrDrawings is part of the ETag. Increase it whenever the image for the same link changes.
 const qrDrawings = 2
 
-// QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link
-// exists, so it may be cached as long as a permanent redirect. A scheduled or paused link has
-// one too, because flyers are printed in advance.
+// QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link exists, so it may be
+// cached as long as a permanent redirect. A link that is paused or not active yet has a QR code too, because flyers are
+// printed in advance.
 func (h *Handler) QRCode(ctx context.Context, c echo.Context) error {
 	return h.drawQR(ctx, c, c.Request().URL.Query())
 }

@@ -22,9 +22,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// The form for a password is sent to a route of its own, which only ever redirects with 303. If
-// it were sent to the short link, and the password had been removed meanwhile, a 307 or 308
-// would make the browser send it to the target.
+// The password form posts to a route of its own, and that route only ever redirects with 303. Posting to the short link
+// itself would be unsafe. If the link's password had been removed meanwhile, the link might redirect with 307 or 308,
+// and the browser would then post the typed password to the link's target.
 
 const maxUnlockBody = 4 << 10 // bytes
 
@@ -123,9 +123,11 @@ func seeOther(c echo.Context, to string) error {
 	return c.NoContent(http.StatusSeeOther)
 }
 
-// relativeURL returns a URL with the request's query in which path replaces the last segment of
-// the request's path. Text that was attached to a link may have added segments, see
-// paths.WithoutSlash.
+// relativeURL returns a relative URL that replaces the last segment of the request's path with path, and keeps the
+// request's query.
+//
+// The browser's URL may have more segments than r.URL.Path. For example, paths.WithoutSlash shortens "/abc/)." to
+// "/abc". The result then starts with one "../" for each extra segment.
 func relativeURL(r *http.Request, path string) string {
 	sent, _, _ := strings.Cut(r.RequestURI, "?")
 	last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
@@ -193,9 +195,9 @@ type formError struct {
 
 func (e formError) Unwrap() error { return e.error }
 
-// guesses are the budgets for wrong passwords on this node. A link is identified by its hash,
-// so a new password starts with full budgets. The budget of an address is much smaller than the
-// link's, so one address cannot lock others out.
+// guesses holds this node's rate limits for wrong passwords: one budget for each link, and one for each IP address at
+// each link. The budgets identify a link by its password hash, so a new password starts with full budgets. The budget
+// of an address is much smaller than the link's, so that one address cannot lock other visitors out.
 type guesses struct{ ofAddress, ofLink *limits.Rate }
 
 func newGuesses() guesses {

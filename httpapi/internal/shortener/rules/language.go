@@ -126,9 +126,9 @@ func (p *preference) prefers(tag string) bool {
 		p.base != "" && ruleLocales.of(tag).includes(p.locale)
 }
 
-// firstChoice returns the first language with the highest weight in the lines of an
-// Accept-Language header. The others do not count, because many browsers add English to every
-// list.
+// firstChoice returns the visitor's preferred language, given the lines of an Accept-Language header. That is the
+// language with the highest weight, or the first of them in a tie. The other languages are ignored, because many
+// browsers add English to every list.
 func firstChoice(lines []string) preference {
 	choice, best, left := "", 0.0, maxAcceptLanguage
 	for _, line := range lines {
@@ -180,10 +180,11 @@ func languageTag(text string) (string, error) {
 	return "", problem.Invalidf("language %.40q: want a code such as de or pt-BR", text).About("languages")
 }
 
-// CheckLanguages refuses a language that no visitor has. Earlier releases have stored such
-// tags, so it accepts those that occur in the rules that stored returns; otherwise nobody could
-// edit the other rules of such a link. It calls stored only if it has to, and never if it is
-// nil.
+// CheckLanguages returns an error if a redirect rule in list has a language tag that could never match a visitor.
+//
+// Earlier releases accepted such tags. So CheckLanguages accepts a tag that the link already has; otherwise nobody
+// could edit the link's other rules. The function stored returns the link's current rules. It may be nil, and is called
+// only if list has such a tag.
 func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 	if stored != nil {
 		stored = sync.OnceValues(stored)

@@ -47,9 +47,9 @@ func currentPath(path string) string {
 	return path
 }
 
-// oneStep describes a request to GET /rest/v3/short-urls/shorten, which creates a short URL.
-// Bookmarklets and scripts use it. It is handled as the POST that it stands for, because a GET
-// is assumed to change nothing.
+// oneStep describes a request to GET /rest/v3/short-urls/shorten, with which bookmarklets and scripts create a short
+// URL. The server handles this request as the equivalent POST, because the rest of the server assumes that a GET
+// changes nothing.
 type oneStep struct {
 	text  bool  // respond with the short URL only
 	fault error // or nil

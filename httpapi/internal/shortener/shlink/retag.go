@@ -83,9 +83,9 @@ func (h *Handler) DeleteTags(ctx context.Context, c echo.Context) error {
 	return h.retag(ctx, c, tags, nil)
 }
 
-// retag replaces tags on all links that have one of them. The request's timeout applies to each
-// step. It continues if the client stops waiting, so that the tag does not stay on some of the
-// links.
+// retag removes the tags in remove from all links that have any of them, and gives these links the tags in add. It
+// works in steps, and the request's timeout applies to each step. retag continues even if the client disconnects, so
+// that an old tag is not left on some of the links.
 func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []string) error {
 	timeout, _ := request.Timeout(c.Request().Header) // has been checked
 	end := time.Now().Add(retagTime)

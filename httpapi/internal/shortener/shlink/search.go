@@ -85,9 +85,11 @@ func (h *Handler) matchDomains(ctx context.Context, r *http.Request, level clust
 	return nil
 }
 
-// find reads the links in their order if it can, which is fast if many match. It sorts all
-// matches if there is no index, if they are rare, or if the links are few enough for an exact
-// total.
+// find returns the matching links up to the end of the requested page. It has two strategies.
+//
+// The first reads the links in the requested order and stops early, which is fast if many links match. The second reads
+// all matches and sorts them. find uses the second if the order has no index, if matches are too rare for the first, or
+// if there are so few links that it can afford an exact total.
 func (s *search) find() (matches, error) {
 	list, domains := s.w.byKey, []string{s.w.domain}
 	switch {

@@ -184,9 +184,10 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	return h.respondShortURL(ctx, c, key, link)
 }
 
-// dropUnchangedTimes removes the times from an update of an expired link if the link already
-// has them. Edit forms send all fields, and the log refuses an expiry in the past. Clients know
-// times only to the second.
+// dropUnchangedTimes lets a client edit a link that has expired. Edit forms send all fields, including the old expiry,
+// but the state machine refuses an expiry in the past. So if the update u only repeats the link's past expiry and its
+// start, dropUnchangedTimes removes both from u. It compares whole seconds, because Shlink's clients know times only to
+// the second.
 func (h *Handler) dropUnchangedTimes(ctx context.Context, key string, u *pb.UpdateLink) error {
 	if u.GetExpiresAt() == 0 || u.GetExpiresAt() > h.node.Now().UnixMilli() {
 		return nil

@@ -20,9 +20,9 @@ import (
 // 0.06 s of CPU time, or 0.35 s with their visits.
 const maxWalk = 100_000
 
-// maxSearches is how many pages one request may read with a text. Links without the text do not
-// count towards maxWalk. A page ends after 1,000 matches or 20,000 links, so this suffices for
-// 100,000 among two million.
+// maxSearches is how many pages of links one request may read while it searches for a text. maxWalk does not bound such
+// a search, because only the matching links count towards it. A page ends after 1,000 matches or 20,000 scanned links.
+// So 200 pages are enough to find 100,000 matches among two million links.
 const maxSearches = 200
 
 var errLongWalk = problem.NotSupported.Errorf("this request would read too many links: narrow it with tags[], or use GET /v1/links, which has cursors")

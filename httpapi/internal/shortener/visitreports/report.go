@@ -122,9 +122,10 @@ func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 // maxDetails limits the names of one kind in a response. All countries fit.
 const maxDetails = 256
 
-// detailsJSON turns counts by name into a list that adds up to people, the number of visits without bots. An
-// entry OtherNames holds the visits that the listed names do not cover. The name "" is listed as empty. If
-// counts is nil, the list has no entries.
+// detailsJSON converts visit counts by name, such as by browser, into a list with the most frequent names. The list
+// adds up to people, which is the number of visits without bots: an entry named client.OtherNames holds the visits that
+// the listed names do not cover. The argument empty is the name to show for "". If counts is nil, the list has no
+// entries.
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
 	for i, n := range fsm.MostFirst(counts) {

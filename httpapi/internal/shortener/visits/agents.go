@@ -31,9 +31,9 @@ const (
 	maxAgents = 10_000
 	maxAgent  = 512 // bytes; the beginning is enough to identify the family
 
-	// A search in the list of crawlers takes a millisecond, as long as dozens of redirects.
-	// Browsers inside apps name their device and build, so a popular link meets more
-	// User-Agents than the cache holds.
+	// These constants limit how often a new User-Agent is looked up in the list of crawlers. One search takes a
+	// millisecond, as long as dozens of redirects. The cache alone does not prevent frequent searches: browsers inside
+	// apps name their device and build, so a popular link sees more User-Agents than the cache holds.
 	searchesPerSecond = 50
 	searchBurst       = 500
 )

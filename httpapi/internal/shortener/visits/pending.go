@@ -51,9 +51,11 @@ type element struct {
 	key   string
 }
 
-// add counts a visit, and returns how much memory that took. Unless mayGrow is true, it refuses
-// a visit that needs any. It copies the key and the referrer: they are parts of a request,
-// which would stay in memory.
+// add counts one visit of the link key, and returns by how many bytes the pending visits have grown. If mayGrow is
+// false and the visit would need more memory, add does not count it, and ok is false.
+//
+// add copies the key and the referrer, because they are substrings of the request, and would keep the rest of the
+// request in memory.
 func (p *pending) add(key string, who visitor, now time.Time, mayGrow bool) (grown int64, ok bool) {
 	const quarter = int64(fsm.VisitQuarter / time.Millisecond)
 	millis := max(0, now.UnixMilli())
