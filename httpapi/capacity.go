@@ -26,9 +26,9 @@ const maxBytesSending = 128 << 20
 // client's half holds about fifty full batches of ordinary links.
 const maxBytesWaiting = 128 << 20
 
-// maxBytesInStreams limits the memory of the HTTP/2 requests without a token. It is enough for about
-// 2,500 visits, which proxies may have collected during a stall. Errors that are still unread may
-// take as much again.
+// maxBytesInStreams limits the memory of the open HTTP/2 requests on routes that need no token. It is enough for about
+// 2,500 visits of short links, which a proxy may send at once after the node has stalled. Error responses that clients
+// have not read yet have a separate limit of the same size.
 const maxBytesInStreams = 96 << 20
 
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.
@@ -62,11 +62,12 @@ type capacity struct {
 	byKind metrics.Slots
 }
 
-// newCapacity returns the limits of a new server.
+// newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
+// many such requests may run at once.
 //
-// One client gets half of the slots, and may be a proxy for all users. So it takes two slots per
-// core to let it use the whole machine. Kinds that may wait for the leader in their slot get four,
-// and those that need much memory get one.
+// One client may use only half of the slots, but that client may be a proxy for all users. So most kinds get two slots
+// per core, which lets one client use every core. Kinds whose requests may wait for the leader while they hold a slot
+// get four per core. Kinds that need much memory get one per core.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
 	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}

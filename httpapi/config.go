@@ -23,10 +23,13 @@ type Config struct {
 	// Service is the node that the Server serves: a *cluster.Node.
 	Service Service
 
-	// Auth requires a token for each request, with the role that the route table asks for. The
-	// cluster can require that too (cluster.Node.TokensRequired). Otherwise a caller on this machine
-	// is an admin, and only a stranger needs a token. A stranger's request has an address other than
-	// loopback, a forwarding header, HTTP/1.0, or a Host with neither a loopback name nor this port.
+	// Auth requires a token for each request, with the role that the route table asks for. The cluster can require
+	// tokens too (cluster.Node.TokensRequired).
+	//
+	// If neither does, a caller on this machine is an admin, and only a stranger needs a token. A stranger is a caller
+	// who may be on another machine, perhaps behind a proxy. A request counts as a stranger's if it does not come from
+	// a loopback address, has a forwarding header, uses HTTP/1.0, or has a Host header with neither a loopback name nor
+	// this server's port.
 	Auth bool
 
 	// Open makes strangers admins too, unless Auth or the cluster requires tokens. Set it if your own
@@ -42,10 +45,12 @@ type Config struct {
 	// request are used.
 	BaseURL string
 
-	// OwnHosts are additional names ("host" or "host:port") of this service. No link may point
-	// to them, nor to anything below BaseURL. The Host header of a request counts as such a
-	// name, too. If BaseURL or the address of a member has such a host and a path, links may point
-	// to the other paths of that host.
+	// OwnHosts are additional names ("host" or "host:port") of this service. A link must not point back to this
+	// service, so its target must not be on one of these hosts, on the host in the request's Host header, or below
+	// BaseURL.
+	//
+	// There is one exception. If BaseURL or the address of a member has such a host and also a path, as in
+	// https://example.com/go, links may point to the other paths of that host.
 	OwnHosts []string
 
 	// TLS makes Serve speak HTTPS, version 1.2 or later; nil: HTTP. Responses have no
@@ -63,9 +68,9 @@ type Config struct {
 	// limit.
 	RateLimit float64
 
-	// MissLimit is the number of keys without a link that an address may request per second,
-	// with bursts of ten times that number. An address without budget gets no redirects at all.
-	// The limit does not apply to /v1, so it protects keys only if Auth is on. 0: no limit.
+	// MissLimit keeps visitors from guessing short links. It is the number of keys without a link that one IP address
+	// may request per second, with bursts of ten times that number. While an address is over the limit, it gets no
+	// redirects at all. The limit does not apply to /v1, so it protects keys only if Auth is on. 0: no limit.
 	MissLimit float64
 
 	// GuessLimit is the number of wrong guesses per second that a client may make, with bursts of ten times
@@ -74,9 +79,9 @@ type Config struct {
 	// spaces where few codes are valid.
 	GuessLimit float64
 
-	// TrustedProxies are the networks of proxies whose X-Forwarded-For, -Host and -Proto, or
-	// Forwarded, are used. If nil, forwarded addresses are ignored, and any client may state
-	// its scheme.
+	// TrustedProxies are the networks of the proxies whose forwarding headers the server believes: X-Forwarded-For,
+	// X-Forwarded-Host, X-Forwarded-Proto and Forwarded. If nil, the server ignores forwarded addresses, but accepts a
+	// forwarded scheme (http or https) from any client.
 	TrustedProxies []netip.Prefix
 
 	// Country returns the ISO 3166-1 code of an address's country in upper case, or "".
@@ -118,20 +123,22 @@ type Config struct {
 	// those that have been idle the longest, or wait if all are busy. Default: 16,384.
 	MaxConns int
 
-	// MaxBatches is the maximum number of batches in memory, each up to 16 MiB. Further ones
-	// wait, and are refused as busy if their turn does not come in time. One client can have half of
-	// them. Default: one per core, and at least 8.
+	// MaxBatches is how many batch requests may be in memory at once, each up to 16 MiB. Further batches wait, and are
+	// refused as busy if their turn does not come in time. One client can use at most half of MaxBatches. Default: one
+	// per core, and at least 8.
 	MaxBatches int
 
-	// HandOver is called at the start of a shutdown, while requests are still served. It should
-	// transfer leadership. If it fails, the node cannot serve requests, and open connections
-	// are closed without delay.
+	// HandOver is called at the start of a shutdown, while requests are still served. It should transfer the leadership
+	// to another node. If HandOver fails, the server assumes that the node cannot serve requests, and closes open
+	// connections without delay.
 	HandOver func(context.Context) error
 
-	// Drained, if not nil, is called during shutdown, once the requests have ended or run out of
-	// time, and the last visits are written. It does not wait for requests to add or remove a
-	// member, which get 3 s more than DrainTimeout. A node that leaves its cluster should call
-	// cluster.Node.Left here, because those wait for it.
+	// Drained, if not nil, is called during shutdown, once the running requests have ended or timed out, and the last
+	// visits are written.
+	//
+	// Requests that add or remove a member may still be running then; they get 3 s more than DrainTimeout. If this node
+	// is leaving its cluster, call cluster.Node.Left in Drained, because the request that removes the node waits for
+	// that call.
 	Drained func()
 
 	// DrainTimeout is how long Serve waits for running requests during shutdown. Default: 10 s.

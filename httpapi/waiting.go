@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Waiting returns a handler that responds in place of a node that cannot start yet, such as on a
-// full disk. It reports the node as live but not ready. It answers all other requests with the
-// error why, in the JSON format of the API's errors.
+// Waiting returns a handler that responds in place of a node that cannot start yet, for example because its disk is
+// full. The handler reports the node as live (/livez) but not ready (/readyz). It answers all other requests with the
+// error that was passed as why, in the JSON format of the API's errors.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()

@@ -93,9 +93,12 @@ func (c *columns) isProperty(column int) bool {
 		len(c.names) <= maxListed && asides().MatchString(wordsOf(c.names[column]))
 }
 
-// severalMapsError refuses an object whose members each have several URLs. Those may be groups of
-// links. But if they share a name, as in {"menu": {"main": ..., "spare": ...}, "jobs": {"main": ...,
-// "spare": ...}}, each is more likely one link.
+// severalMapsError refuses a JSON object that has several members which each look like a map from short codes to URLs.
+// Each member may be a group of links.
+//
+// But if all these members have a URL under the same name, each member is more likely a single link. An example is
+// {"menu": {"main": ..., "spare": ...}, "jobs": {"main": ..., "spare": ...}}. The error then suggests the option that
+// makes "main" or "spare" the target.
 func severalMapsError(maps []*codeMap) error {
 	var names []string
 	var advice []Advice

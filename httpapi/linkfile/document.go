@@ -15,9 +15,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
-// document reads rows from JSON documents, one after the other: the objects with a URL, at any
-// depth, and the URLs of a plain list. It looks at each object as a whole. A row is converted
-// with all that it contains; any other object is entered, and its lists are streamed.
+// document reads rows from a sequence of JSON documents. A row is an object with a URL, at any depth, or a URL in a
+// plain list.
+//
+// document examines each object as a whole. If the object is a row, everything nested in it belongs to that row.
+// Otherwise document looks for rows inside the object, and reads the object's lists one element at a time.
 type document struct {
 	*objects
 	in      *rowfile.JSON

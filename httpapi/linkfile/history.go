@@ -11,9 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// past is what a row says about the history of its link. A value that cannot be read gets a
-// note and stops no row, because the link works without it. The exception are the visits of a
-// link with a limit.
+// past is what a row says about the history of its link. If one of these values cannot be parsed, the row is still
+// imported, with a note, because the link works without its history. The exception is the visit count of a link with a
+// visit limit: if that count cannot be parsed, the row is refused.
 type past struct {
 	created, updated time.Time
 	owner            string

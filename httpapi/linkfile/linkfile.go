@@ -36,19 +36,23 @@ type Options struct {
 	KeepDomains bool   // use the domains of other products
 	Domain      string // of rows that have none
 
-	// DomainAt must be set if rows may change links that exist. Then a row is refused if its short
-	// URL is that of another link. It returns the name of the domain that the cluster serves at a
-	// host, which may be client.DefaultDomain, or "" if the cluster does not know the host.
+	// DomainAt returns the name of the domain that the cluster serves at a host. That may be client.DefaultDomain, or
+	// "" if the cluster does not know the host.
+	//
+	// DomainAt must be set if the rows may change existing links. A row is then refused if its short URL belongs to
+	// another link than the one that the row would change.
 	DomainAt func(host string) string
 
-	// Restore reads the file as a record of the cluster's own links, and needs KeepCodes and
-	// DomainAt. Each row must have a key. A column of domains counts in any file, and Domain
-	// moves no link out of the domain that its row tells.
+	// Restore reads the file as a record of this cluster's own links, such as an export. It needs KeepCodes and
+	// DomainAt, and each row must have a key. A column of domains is then used even without KeepDomains, and
+	// Options.Domain applies only to rows that do not show their domain.
 	Restore bool
 
-	// Map gives columns the name of one of Fields, and Ignore lets rows pass without the values
-	// of columns. Both take a Column.Name, in any case. A name that the file lacks is an error:
-	// of Open for a table, and of the last Next for JSON.
+	// Map says what columns mean: it maps the name of a column to one of Fields. Ignore names columns to leave out, so
+	// that their values refuse no row. Both match Column.Name regardless of case.
+	//
+	// Naming a column that the file lacks is an error. For a table, Open returns that error. For JSON, the last call of
+	// Next does.
 	Map    map[string]string
 	Ignore []string
 
@@ -63,9 +67,9 @@ type Options struct {
 	Workbook xlsx.Limits
 }
 
-// Row is one row of a file. If it cannot become a link, Fault is the reason. Link is then empty,
-// except that it may have the domain, the key and the tags that a restore chooses by. A row with
-// several short codes occurs once for each.
+// Row is one row of a file. If the row cannot become a link, Fault is the reason. Link is then empty, except perhaps
+// for the domain, the key and the tags, by which a restore selects its rows. A row of the file that has several short
+// codes yields one Row for each code.
 type Row struct {
 	Line   int // the line on which it begins, from 1
 	Link   client.NewLink
@@ -200,9 +204,11 @@ func (f *File) DropsCodes() bool { return f.m.lostCodes }
 var errNoCodes = advise(errors.New("no column is known to have short codes"),
 	codesAdvice, Advice{When: "for new keys", Option: "keep_codes", IsOff: true})
 
-// CheckCodes returns a *ColumnError if Options.KeepCodes has found no column of codes in the
-// rows so far, although another column could have them. The caller should ask before it creates
-// a link. An empty column of codes is no fault: a script's file may have no codes on some days.
+// CheckCodes returns a *ColumnError if Options.KeepCodes is set, but the rows read so far have no recognized column of
+// short codes, although one of their other columns could hold the codes. The caller should call CheckCodes before it
+// creates a link.
+//
+// A recognized column that is empty is no error, because a file that a script writes may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m
 	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {

@@ -71,9 +71,12 @@ func (u urlList) convert(_ record, row *Row) {
 	}
 }
 
-// cellURL returns the target in a cell that a person may have filled, and perhaps a note. The cell is
-// the target, whatever its path ends with. Only if something precedes the URL, so that the cell cannot be a
-// target, is it trimmed like a line of a list.
+// cellURL returns the target URL in a table cell that a person may have filled in. note, if not "", tells the user what
+// was removed or looks suspicious.
+//
+// Normally the whole cell is the target, even if its path ends with punctuation. But if something precedes the URL,
+// such as a quote or a bracket, the cell cannot be a URL as it is. cellURL then trims both ends, as for a line of a
+// plain list.
 func cellURL(cell string) (target, note string, err error) {
 	if bare, found := cutHostPadding(cell); found {
 		return bare, notePaddingHost, checkTarget(bare)
@@ -103,9 +106,11 @@ var (
 	htmlTag    = lazy.Regexp(`^[^?#]*</?[a-zA-Z]`)
 )
 
-// pastedURL removes what was copied along with a URL, such as quotes, brackets and commas. It
-// does not remove a full stop, which may belong to the URL, as in /wiki/Apple_Inc. Elsewhere
-// the user has to decide, so the full stop is an error.
+// pastedURL removes what was copied along with a URL, such as quotes, brackets and commas.
+//
+// It never removes a final full stop, which may belong to the URL. If the URL contains /wiki/, as in
+// "/wiki/Apple_Inc.", pastedURL accepts the full stop. In any other URL the full stop is an error, so that the user
+// decides.
 func pastedURL(text string) (string, error) {
 	if rest := text[min(len(text), len("https:")):]; strings.Contains(rest, "://") && twoURLs().MatchString(text) {
 		return text, errTwoURLs

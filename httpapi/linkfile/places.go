@@ -122,9 +122,12 @@ func (d *draft) tellsDomain() bool {
 	return d.tells(fieldDomain, fieldDomain) && !d.hasForeignDefault()
 }
 
-// hasForeignDefault reports whether a restored row is in the default domain of another product,
-// which need not have become that of the cluster. The row then names the host that all customers
-// share, or it names none although its short URL belongs to an added domain.
+// hasForeignDefault reports whether a row that is being restored from another product's export was in that product's
+// default domain. Such a link need not be in this cluster's default domain, so the row does not show the link's domain.
+//
+// There are two signs. Either the row's domain is the host that all customers of the product share, such as bit.ly, and
+// the cluster does not serve that host. Or the row names no domain, although the host of its short URL is a domain that
+// was added to this cluster.
 func (d *draft) hasForeignDefault() bool {
 	if !d.m.Restore || d.c.product == generic {
 		return false

@@ -25,9 +25,9 @@ type source interface {
 	next() record
 	// convert gives a row the link or the fault that its record stands for.
 	convert(r record, row *Row)
-	// Header returns the first line of a file of rejected rows, if it needs one, and Reject
-	// returns a row for that file. Open reads such a file like the original one and ignores the
-	// reasons.
+	// Header and Reject write a file of rejected rows, which the user can correct and import again. Header returns the
+	// first line of that file, if its format needs one. Reject returns a row of that file, with the reason for the
+	// rejection. Open reads such a file like the original, and ignores the reasons.
 	Header() []byte
 	Reject(row Row, reason string) []byte
 }

@@ -21,10 +21,11 @@ const rowKeyBytes = 12 // bytes of the hash; the chance of a collision among 4 m
 
 const linkBytes = 2 // with which a key starts; they are from a hash of only the link
 
-// RowKeys derives a row's idempotency key from its content and the number of identical rows
-// before it. So the key is the same in every run, even if rows are reordered. A row with an
-// alias needs none. The command line and the web page derive the same keys, so each recognizes
-// the rows that the other has imported.
+// RowKeys derives an idempotency key for each row of a file, so that importing the file again creates no second link.
+// The key depends on the row's content and on the number of identical rows before it. So it is the same in every run,
+// even if the rows are reordered. A row with an alias needs no key.
+//
+// The command line and the web UI derive the same keys, so each recognizes the rows that the other has imported.
 type RowKeys struct {
 	salt string
 	rows rowCounter
@@ -151,9 +152,9 @@ func (s *hashSet) slot(hash uint64) *uint64 {
 	}
 }
 
-// countFile counts 64-bit numbers in a temporary file, so that memory does not grow with the
-// rows of an import. It is a hash table with linear probing in a sparse file. Once the table is
-// three quarters full, new numbers go to one of twice the size, which follows it in the file.
+// countFile counts how often each 64-bit number occurs. It keeps the counts in a temporary file, so that memory does
+// not grow with the rows of an import. The file is sparse, and holds a hash table with linear probing. Once the table
+// is three quarters full, new numbers go to a second table of twice the size, which follows the first in the file.
 type countFile struct {
 	file  *tempfile.File
 	first uint64 // number of slots before this table

@@ -61,9 +61,9 @@ var rulesStart = lazy.Regexp(`(?s)^\[?\s*\{`)
 
 var errCountries = errors.New(`want a JSON object like {"DE":"https://example.com/"}`)
 
-// setTarget reads a cell with redirect rules, or with the target for some devices or countries.
-// Any table can have a column called rules, ios or geo, so a cell that is something else is
-// left to judge.
+// setTarget reads a cell that holds redirect rules, or the target URL for some devices or countries. An unrelated table
+// may also have a column called rules, ios or geo. So if the cell holds something else, setTarget records it as not
+// imported, and draft.judge later decides whether it is harmless.
 func (d *draft) setTarget(at int, field, cell string) (err error) {
 	var rules []client.Rule
 	switch {

@@ -94,9 +94,12 @@ func (s *codes) isEmpty() bool {
 	return s.key == "" && s.alias == "" && s.code == "" && s.short == "" && len(s.custom) == 0
 }
 
-// isFlagAlias reports whether a word for yes or no in the column alias says whether the key is
-// an alias, as in an export of kgs. An export that has lost its keys still has only true and false there,
-// in the language of a spreadsheet. So "ja" and "no" are aliases.
+// isFlagAlias reports whether word, a yes or a no in the column "alias", is a flag rather than the alias itself. In an
+// export of kgs, that column says whether the key is an alias. In other files it holds the alias, which may well be
+// "no".
+//
+// If a row has no key, the file may be an export whose keys were removed. The column then still has only true and
+// false, perhaps translated by a spreadsheet. So in such a row, "ja" and "no" count as aliases.
 func (d *draft) isFlagAlias(word string) bool {
 	c := d.c
 	switch {
@@ -312,9 +315,9 @@ func (d *draft) isOwnCode(value string) bool {
 		})
 }
 
-// split returns the host and the code of a short URL, which may lack its scheme or host. A
-// single word is a code, even with dots, unless it is the domain of the row. The host may turn out
-// to be a part of the code, see prefix.
+// split returns the host and the short code of a short URL, which may lack its scheme or its host. A single word
+// without a slash is a code, even if it has dots, unless it equals the row's domain. In a short URL such as "team/faq",
+// the returned host may later turn out to be a part of the code; see the type prefix.
 func (s *codes) split(short string) (host, code string) {
 	_, rest, hasScheme := strings.Cut(short, "://")
 	if !hasScheme {

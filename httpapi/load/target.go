@@ -302,9 +302,9 @@ const (
 	progressEvery = 200 * time.Millisecond
 )
 
-// MakeLinks creates count links for ReadLinks and returns their keys. It regularly calls
-// progress with the number of links so far. It replaces failed batches as long as others
-// succeed.
+// MakeLinks creates count links for ReadLinks and returns their keys. It regularly calls progress with the number of
+// links so far. If some batches fail, it sends further batches to make up for them. It gives up only after a round in
+// which no batch succeeded.
 func (t Target) MakeLinks(ctx context.Context, urls *URLs, count int, progress func(made int)) (*Keys, error) {
 	keys := &Keys{keys: make([]key, 0, count)}
 	for keys.Len() < count {

@@ -1,6 +1,6 @@
-// Package visitcsv writes the CSV files of reports that contain texts of users or visitors, for
-// the API and the command line. No cell is a formula, and each row names the range that it
-// covers.
+// Package visitcsv writes visit reports as CSV files, for the API and the command line. These reports contain text from
+// users and visitors, such as titles and referrers, so the package escapes every cell that a spreadsheet would evaluate
+// as a formula. Each row includes the time range that it covers.
 //
 // Programs should not import this package: its names may change in any release.
 package visitcsv
