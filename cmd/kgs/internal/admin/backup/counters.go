@@ -12,10 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters replaces the figures in the result of a restore with the current counters of the key spaces.
-// The result's own figures would mislead the admin: they count the keys that were issued since the backup as
-// burned, and excluded keys as left. The result has one entry for each tier (the keys of one length). But the
-// counters cover a whole key space, so the command prints only the entry of its last tier.
+// useCounters corrects the numbers of burned (discarded) and remaining keys that the command prints after a
+// restore. The numbers in done would mislead the admin: keys that were issued after the backup count as burned,
+// and keys that an admin has excluded count as remaining. So useCounters fetches each key space's current
+// counters from the cluster, and copies them into done.
+//
+// done has one entry for each key length of a key space, but the counters are totals for the whole key space. The
+// command therefore prints only the entry for the longest keys.
 //
 // JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the
 // restore itself succeeded.
@@ -48,9 +51,13 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 	return !slices.ContainsFunc(all[i+1:], func(k client.RestoredKeyspace) bool { return k.Name == all[i].Name })
 }
 
-// ReplaceEstimates gives the costs of a recovery the figures that the counters have after it, and
-// reports whether it could. It cannot if the counters do not show the recovery, because the log
-// before it can only be applied by a running node.
+// ReplaceEstimates updates costs after a recovery. costs holds estimates of how many keys the recovery burns
+// (discards) in each key space, and how many remain. ReplaceEstimates overwrites the estimates with the actual
+// counts, and reports whether it did so.
+//
+// before and after are the key counts from before and after the recovery. They are equal if the stopped node
+// could not compute the recovery's effect, because only a running node can apply the preceding log entries. In
+// that case the estimates stay.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

@@ -20,9 +20,10 @@ const (
 // series is the prefix that the file names of a cluster's scheduled backups share, such as
 // "kgs-CLUSTER-". A scheduler counts and deletes only the files of its own series.
 //
-// Each recovery starts a new series, "kgs-CLUSTER.HASH-", so that the recovered cluster deletes no
-// backup of the original. Both have the same id, but the original may still run, as in a drill.
-// Its backups may also have changes that the recovery has lost.
+// After each recovery, the cluster starts a new series, "kgs-CLUSTER.HASH-". A recovered cluster keeps its
+// cluster id, so with the old prefix it would delete the backups from before the recovery. Those backups must
+// stay: they may contain changes that the recovery lost, and the original cluster may still be running, for
+// example if the recovery was only a rehearsal.
 type series string
 
 // seriesOf returns the series of a cluster, or "" if the cluster is not initialized yet. A backup of such a

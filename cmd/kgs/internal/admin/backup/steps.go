@@ -10,10 +10,14 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
-// DisasterSteps returns what an admin has to do about the key spaces after a disaster.
+// DisasterSteps returns the instructions to print after a recovery or a restore that may have lost writes. The
+// cluster then no longer knows all issued keys, so it suspends small key spaces: they issue no keys. To resume
+// one, the admin stops the programs that hold its keys, exports the keys in use to a file, and passes that file
+// to 'kgs keys exclude --resume'.
 //
-// The order matters. A program that still runs can store a key from its pool after the export, and kgs would
-// issue that key again. And each resume follows its own export, because the next export may overwrite FILE.
+// The order matters. A program that kept running could use a prefetched key after the export. That key would be
+// missing from the file, and kgs could issue it again. And each key space is resumed right after its own export,
+// because the instructions use the same file name for every export.
 func DisasterSteps(spaces []FloorCost) []string {
 	const (
 		exclude = "Repeat each 'kgs keys exclude' that may be lost."

@@ -9,9 +9,11 @@ import (
 // minAhead is how far the writer of a pacedPipe may always be ahead of the reader, in bytes.
 const minAhead = 32 << 10
 
-// pacedPipe carries a file to the S3 client, which reads nothing while it sends a part. On a slow
-// link that takes minutes, and the source of the file, such as a node, would give up. So the pipe
-// accepts one more byte for each byte that the client sends, up to one part.
+// pacedPipe is a buffered pipe from the source of a file, such as a node that streams a backup, to the S3 client.
+//
+// The client uploads the file in parts, and does not read while it sends a part. On a slow connection that takes
+// minutes, and the blocked source would time out. So the buffer grows with the upload's progress: for each byte
+// that the client sends, the source may write one more byte, up to the size of one part.
 type pacedPipe struct {
 	mu      sync.Mutex
 	changed sync.Cond

@@ -14,9 +14,11 @@ import (
 // maxIdle is how many clients of one address are kept for later requests.
 const maxIdle = 32
 
-// clients lets each request begin at an address of the caller's choice. One client.Client would
-// stay with one node, and so measure how long it waits for that node, not how long the cluster
-// pauses. Addresses are named by their index in --addr.
+// clients is a pool of API clients that lets the drill choose which address each request tries first. An address
+// is identified by its index in --addr.
+//
+// A single client.Client would stick to one node. If that node failed, the drill would measure how long the
+// client waits for the node, rather than how long the cluster is unavailable.
 type clients struct {
 	config client.Config
 	idle   []chan *client.Client // by the address that they try first

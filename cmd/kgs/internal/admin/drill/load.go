@@ -22,9 +22,9 @@ const (
 	maxCatchUp = time.Second
 )
 
-// sendLoad sends requests until the drill's time is over or ctx ends, and then waits for their
-// answers. It keeps its rate while earlier requests hang, because only a write that is tried can
-// show that a pause has ended.
+// sendLoad sends requests at a fixed rate until the drill's time is over or ctx ends, and then waits for their
+// answers. It keeps sending while earlier requests hang. Otherwise the drill would not notice the moment at which
+// the cluster accepts writes again.
 func (d *drill) sendLoad(ctx context.Context) {
 	sending, cancel := context.WithTimeout(ctx, d.duration)
 	defer cancel()

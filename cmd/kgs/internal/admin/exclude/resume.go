@@ -66,9 +66,13 @@ func (r *run) excludeInUse(ctx context.Context) error {
 	return r.confirmNoKeys()
 }
 
-// confirmNoKeys returns an error unless the user says that no key of the key space's present lengths is in use.
-// An export that has failed leaves an empty file too. And any long number passes for a longer key, such as a
-// timestamp from the wrong column.
+// confirmNoKeys asks the user to confirm that no keys are in use, and returns an error without that confirmation.
+// It is called before a suspended key space is resumed, if the user's file of keys in use looks wrong in one of
+// two ways:
+//
+//   - The file has no keys. A failed export leaves such a file too.
+//   - All keys in the file are longer than the key space's current keys. Any long number can pass for such a key,
+//     for example a timestamp from the wrong column.
 func (r *run) confirmNoKeys() error {
 	missing := "key"
 	if r.source.Longer() > 0 {

@@ -61,9 +61,13 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 	}
 }
 
-// shareBelow returns the share of a key space's free positions that lie below a position. The position counts
-// through all tiers (a key space has one tier for each key length). Excluded keys and aliases are spread
-// evenly over the positions, so the result is also the share of the remaining keys that a floor would burn.
+// shareBelow estimates what fraction of a key space's remaining keys a floor would discard. Keys are numbered,
+// and a floor is a key number (position) below which kgs never issues a key again. The numbering runs through all
+// key lengths, shortest first.
+//
+// The result is the fraction of the free key numbers that lie below position. Some free numbers will never be
+// issued, because an admin excluded the key or a user chose it as a link's name. Such keys are spread evenly, so
+// they do not change the fraction.
 func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k client.Keyspace, position uint64) (float64, error) {
 	var below, free, start, leasedTo uint64
 	inTier := map[int]uint64{} // where the position is in each tier

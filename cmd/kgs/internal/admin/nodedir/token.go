@@ -26,9 +26,9 @@ const (
 // ErrTokenUnknown means that the node has taken up a request, and may still create its token.
 var ErrTokenUnknown = errors.New("the node has not confirmed the token, but may still create it")
 
-// RequestAdminToken asks the node that runs in a data directory for a new admin token, and
-// returns it. When ctx ends, it withdraws the request. Unless the error is then
-// ErrTokenUnknown, the request creates no token.
+// RequestAdminToken asks the node that runs in a data directory for a new admin token, and returns the token. If
+// ctx ends first, it withdraws the request. The error ErrTokenUnknown then means that the node may still create
+// the token. After any other error, the node creates none.
 func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 	dir, err := os.OpenRoot(dataDir) // symbolic links must not lead root outside
 	if err != nil {
@@ -72,9 +72,13 @@ func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 	}
 }
 
-// withdrawRequest removes the request, and finds out how far the node has got with it. It returns
-// the token if that has just replaced the old one. It looks at the files in the order in which
-// the node changes them, so it cannot miss a token.
+// withdrawRequest cancels a request for a new admin token by deleting the request file. old is the token from
+// before the request.
+//
+// The node may have acted on the request already. If it has stored a new token, withdrawRequest returns that
+// token. If it is still creating one, the error is ErrTokenUnknown. withdrawRequest checks the files in the order
+// in which the node changes them (request, pending token, token), so it cannot miss a token that the node stores
+// meanwhile.
 func withdrawRequest(dir *os.Root, old string) (string, error) {
 	err := dir.Remove(tokenRequestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -284,9 +284,11 @@ func checkTLS(answers []readiness) error {
 	return nil
 }
 
-// remarks names the addresses at which no node answers, and the closed ports that only affect read
-// replicas. A deployment that passes --keep also lists the names of nodes that it may never have had,
-// so those are left out.
+// remarks returns notes for the admin: the addresses at which no usable node answers, and the closed ports that
+// affect only read replicas.
+//
+// With --keep, there is no note for an address whose host does not exist. A deployment that passes --keep also
+// lists the host names of nodes that it may never have had.
 func (r rollout) remarks(answers []readiness) (remarks []string) {
 	for _, a := range answers {
 		id, isFaulty := hasFaultyCertificate(a.err)
@@ -386,9 +388,12 @@ func withCaveat(err error, answers []readiness) error {
 	return fmt.Errorf("%w; %s", err, onlyViewOf(heard, silent, "run 'kgs status' there"))
 }
 
-// votersIn returns the voters that the ready nodes name. The others may not have heard of a
-// removal. If none is named, it assumes that all nodes vote that answer or are to run. Without
-// --keep, an address stands for a silent one.
+// votersIn returns the cluster's voters, as the ready nodes list them. It ignores the lists of nodes that are not
+// ready, because such a node may have missed the removal of a voter.
+//
+// If no ready node lists a voter, votersIn assumes that every node votes which has answered or is named in
+// --keep. Without --keep, each address at which no node answered also counts as a voter, with the address as its
+// id.
 func (r rollout) votersIn(answers []readiness) []string {
 	var voters []string
 	assumed := slices.Clone(r.keep)

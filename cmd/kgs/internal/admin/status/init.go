@@ -42,9 +42,11 @@ clusters can use 'kgs serve --auto-init'.`,
 	}
 }
 
-// RequireOneCluster returns an error if the addresses lead to separate clusters. A node that has lost its disk
-// can found an empty cluster beside its healthy one, and an init or a restore would make both issue keys. One
-// address can lead to both, through a load balancer or a name with several IP addresses.
+// RequireOneCluster returns an error if the addresses in --addr lead to more than one cluster. Even a single
+// address can do that, through a load balancer or a host name with several IP addresses.
+//
+// For example, n1 loses its disk and founds a new, empty cluster, while n2 and n3 continue as the old one. If the
+// admin now initialized the empty cluster or restored a backup into it, both clusters would issue keys.
 func RequireOneCluster(ctx context.Context, f *remote.Flags) error {
 	// Leave most of the time to the command, even if an address is silent.
 	within := min(f.Timeout/4, checkProbeTimeout)

@@ -12,12 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// A node that is cut off reports the same as the last survivor: no leader, and silent peers. An
-// admin who believes it and recovers that node makes a split brain. So the commands look for the
-// majority first, and say whose view they show if they find none.
+// This file keeps an admin from mistaking a network partition for the loss of the cluster. A node that is cut off
+// reports the same as the last surviving node: there is no leader, and no peer answers. If the admin recovered
+// that node while the majority still runs, the result would be a split brain. So the commands first look for the
+// majority. If they find none, they say which node's view they show.
 //
-// They ask only the addresses in --addr. The address of a lost member may belong to a stranger by
-// now, who must not get the token.
+// The commands ask only the addresses in --addr, and not the other addresses in the list of members. The address
+// of a lost member may belong to a stranger by now, who must not get the admin's token.
 
 // preferMajority takes the result of a request for the status. If that node has no leader, it
 // returns the status of one that has, or at least of one that reaches most voters.

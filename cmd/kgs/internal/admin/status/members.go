@@ -17,10 +17,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// An address that does not work may be stale, lead to another cluster, or belong to a member. This file
-// detects the last case, in which clients depend on fewer nodes than the status shows. The admin only has to
-// fix a firewall rule or a certificate then. So the error must not read like the error about separate
-// clusters, for which the manual says to wipe nodes.
+// This file reports members of the cluster that clients cannot reach. An address in --addr can fail for three
+// reasons: it is stale, it leads to another cluster, or it belongs to a member but a firewall rule or a
+// certificate is wrong. This file detects the third case, in which clients can use fewer nodes than the status
+// shows.
+//
+// The error for this case must not resemble the error about separate clusters, because for that error the manual
+// tells the admin to wipe nodes.
 
 // unusable returns the error for a member's address at which requests fail. id is "" if it is not
 // known which member that is.
@@ -39,9 +42,11 @@ func checkUsable(ctx context.Context, status client.ClusterStatus, addr string, 
 	return unusable(cmp.Or(id, named), addr, fault)
 }
 
-// hasFaultyCertificate reports whether the certificate of a server has expired, is not valid yet,
-// or lacks the name in its address. Unlike another CA, that is no sign of another cluster. id is
-// the node that the certificate names, or "".
+// hasFaultyCertificate reports whether err says that a server's certificate has expired, is not valid yet, or
+// does not cover the host name that was dialed. id is the node that the certificate names, or "".
+//
+// Such a fault can occur on a member of this cluster. A certificate from an unknown CA does not count, because it
+// suggests that the server belongs to another cluster.
 func hasFaultyCertificate(err error) (id string, isFaulty bool) {
 	refusal, ok := errors.AsType[*tls.CertificateVerificationError](err)
 	if !ok || len(refusal.UnverifiedCertificates) == 0 {

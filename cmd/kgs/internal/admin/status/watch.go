@@ -156,9 +156,10 @@ func printChanges(s *remote.Session) func(view) error {
 // numbers in a problem, such as ports and byte counts, change all the time.
 var numbers = regexp.MustCompile(`[0-9]+(,[0-9]+)*`)
 
-// fingerprint is equal for views that look the same to users: it ignores the progress of the
-// log and of the clocks, the time since the last contact, how slow a slow disk is, the free
-// space and the latest backup of a node, and the figures in warnings.
+// fingerprint returns a string that changes only if the cluster's status changes in a way that matters to the
+// user. It leaves out values that change all the time: log indexes, clock readings, the time since the last
+// contact, disk latency, free disk space, the time of the latest backup, and the numbers in warnings. But it does
+// change if a node starts to lag, loses contact, or gets a wrong clock or a slow disk.
 func (v view) fingerprint() string {
 	if v.err != nil {
 		return "unreached"
