@@ -197,9 +197,11 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver counts the members whose names do not resolve as stopped. Kubernetes and
-// Compose drop the name of a stopped container, but a resolver that is down or in another
-// network would know no member either. So it must know a host.
+// trustResolver marks a member as stopped if its host name does not resolve, because Kubernetes and Compose drop
+// the name of a stopped container.
+//
+// But a DNS resolver that is down, or belongs to another network, would not know running members either. So
+// trustResolver first tests the resolver, and returns an error unless it can resolve knownHost (--known-host).
 func (v survivorView) trustResolver(ctx context.Context, web *http.Client, knownHost string, within time.Duration) error {
 	lookup, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -285,9 +287,12 @@ func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Surviv
 	return view
 }
 
-// probe determines the state of a member. A member is only ready if it has a majority. Anything
-// else that accepts connections at its addresses may be the running member: its certificate may
-// be unverifiable, it may be suspended, or its HTTP port may be closed to this machine.
+// probe contacts a member and records whether it is running. The member counts as ready if it passes the
+// readiness check, for which it needs a majority.
+//
+// A failed check does not prove that the member has stopped: its certificate may be unverifiable, its process may
+// be paused, or its HTTP port may be closed to this machine. So probe also dials the member's HTTP and cluster
+// addresses. If either accepts the connection, the member may be running.
 func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Duration) {
 	var notReady, unresolved error
 	if m.HTTP != "" {

@@ -12,9 +12,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/certs"
 )
 
-// checkExisting returns the expiry of a node's certificate and of its CA. It returns an error unless
-// the node can use its files, and this command would have created the same certificate. It does not
-// need ca.key, which admins keep elsewhere.
+// checkExisting checks the TLS files that already exist for a node, and returns when the node's certificate and
+// the CA's certificate expire. It returns an error if the node cannot use the files, or if the certificate
+// differs from what this command would create.
+//
+// The check does not need the CA's private key, ca.key, which admins keep elsewhere.
 func (c tlsInit) checkExisting(node string) (expires, caExpires time.Time, err error) {
 	files := certs.Files{
 		Cert: certs.CertFile(c.dir, node),

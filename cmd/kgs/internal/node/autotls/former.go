@@ -12,10 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// keptID names the row of settings that keeps the host of a former base URL, because printed
-// links have it. No node can have this id. Older releases take the row for that of a node, and
-// so keep the certificate too. The id also serves as the row's directory, and sorts last, so it
-// never wins their vote on the CA.
+// keptID returns the id of the row that records a former host of the base URL. The cluster keeps that host's
+// certificate, because short links with the old host may have been printed.
+//
+// The row is stored among the rows of the nodes' ACME settings, under an id that no node can have. Older releases
+// mistake the row for a node's settings, and so keep the certificate too. They also count the row when they pick
+// the CA that most nodes name. To make that harmless, the row names its own id as the CA (Directory), so it gets
+// only one vote. And the id sorts last, so the row loses every tie.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {

@@ -89,9 +89,11 @@ func (m *Manager) ownOrIssued(name string, own *tls.Certificate) *tls.Certificat
 	return Choose(name, own, issued)
 }
 
-// Choose returns the first certificate that is valid now for a name, or else the first that is
-// not nil. A client that sends no name has dialed an IP address, and address translation hides
-// which one. It gets any valid certificate, preferably one with IP addresses.
+// Choose picks the certificate for a TLS handshake in which the client asks for the host name name. It returns
+// the first candidate that covers the name and is valid now, or else the first candidate that is not nil.
+//
+// If name is "", the client dialed an IP address, and NAT may hide which address that was. Choose then accepts
+// any valid certificate, but prefers a certificate that lists IP addresses.
 func Choose(name string, candidates ...*tls.Certificate) *tls.Certificate {
 	var anyValid *tls.Certificate
 	now := time.Now()

@@ -143,9 +143,11 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	return cli.MultilineError(text + "\n  (complete log: " + s.nodes[i].logPath() + ")")
 }
 
-// supervise restarts a node whenever it ends, until ctx ends. It reports to started, once, that
-// the node is ready or has failed for good. A node that exits by itself before it was ever
-// ready, or takes too long, is misconfigured; one that was killed is not.
+// supervise restarts node i whenever its process exits, until ctx is cancelled. It sends one value to started:
+// nil when the node first becomes ready, or an error if the node cannot start.
+//
+// If a node has never been ready, and exits by itself or exceeds readyTimeout, supervise assumes that the node is
+// misconfigured, and gives up. If somebody killed the node instead, supervise restarts it.
 func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error) {
 	id, serving := s.nodes[i].id, false
 	var once sync.Once

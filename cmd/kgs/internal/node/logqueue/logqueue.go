@@ -22,8 +22,8 @@ const (
 	flushTimeout = 2 * time.Second
 )
 
-// Queue is a writer that never blocks. It passes lines to its output in order. A full queue drops
-// its oldest lines, because the last line before an exit names the repair.
+// Queue is a writer that never blocks. It passes lines to its output in order. If the queue is full, it drops the
+// oldest lines. The newest lines matter more: a node that exits says in its last line how to fix the problem.
 //
 // Any goroutine may call its methods.
 type Queue struct {

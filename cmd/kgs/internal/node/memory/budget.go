@@ -51,11 +51,12 @@ func Detect() (Budget, error) {
 
 func toMiB(bytes uint64) int { return int(min(bytes>>20, math.MaxInt32)) }
 
-// share returns a node's part of the machine's memory and of its cgroup's limit. Each is 0 if
-// it is unknown.
+// share returns how much memory a node may use, given the machine's memory and the limit of the node's cgroup.
+// Pass 0 for a value that is unknown.
 //
-// The limit also has to hold the program and the page cache. A node never takes more than half
-// of a large machine, because a limit close to that size is usually one for many programs.
+// Under a cgroup limit, the node gets three quarters of the limit, which leaves room for the program's code and
+// the page cache. But on a large machine it gets at most half of the machine's memory, because so high a limit is
+// usually shared by many programs. Without a limit, the node gets a quarter of a large machine's memory.
 func share(machine, limit int) Budget {
 	switch {
 	case limit > 0 && (limit < machine || machine == 0):

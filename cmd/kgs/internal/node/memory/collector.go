@@ -10,9 +10,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// Frequent garbage collection slows down requests: with GOGC=200, a leader creates a quarter
-// fewer links in batches. So a small heap may grow to nine times the live data. A large one
-// consists of caches, and gets a fixed amount of room instead.
+// These constants tune the garbage collector. Frequent collections slow down requests: with GOGC=200, a leader
+// creates a quarter fewer links in batches. So a small heap may grow to nine times its live data (GOGC=800). A
+// large heap consists mostly of caches, and the same factor would waste memory. So as the heap grows, GOGC is
+// lowered to allow a fixed amount of garbage between collections (room).
 const (
 	maxPercent = 800
 	minPercent = 25

@@ -17,12 +17,12 @@ type Plan struct {
 	Links  int // the link cache
 }
 
-// Divide returns the plan for a budget. If blocks is not 0, the block cache has that size, and
-// Total exceeds the budget if it has to.
+// Divide splits a node's memory budget between the store's block cache and the link cache. If blocks is not 0, it
+// fixes the size of the block cache, and the plan's Total exceeds the budget if necessary.
 //
-// The caches get three quarters of what the rest of the node leaves. The last quarter is for
-// garbage. Redirects are fastest from the link cache, but storing their visits reads blocks, so
-// each cache gets half. For example, in MiB:
+// The node needs MinBudget for everything else. The caches get three quarters of the remainder, and the last
+// quarter is room for garbage. Each cache normally gets half: the link cache makes redirects fast, and the block
+// cache is needed to store their visits. For example, in MiB:
 //
 //	budget  block cache  link cache
 //	192     32           16

@@ -12,9 +12,10 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
-// A supervisor should restart a node after any fault that can pass: an address, a name or a mount
-// that is not there yet, a wrong clock, a busy port. A needless restart costs a line in the log,
-// and a missing one an outage. So a fault counts as permanent only if it is known to be.
+// This file decides whether a fault is permanent, so that a supervisor such as systemd can stop restarting the
+// node. Many faults go away by themselves: an IP address, a DNS name or a mount is not there yet, the clock is
+// wrong, or a port is busy. A needless restart costs only a line in the log, but a missed restart causes an
+// outage. So a fault counts as permanent only if we know that a restart cannot help.
 
 // permanentExitVariable names the environment variable that sets the exit code for permanent faults. A
 // separate exit code is opt-in, because scripts rely on the exit code 1.

@@ -13,9 +13,9 @@ import (
 // maxFaultLength is in characters. An error can quote a file, and every poll of the node carries it.
 const maxFaultLength = 500
 
-// settingFaults are the settings and files that are wrong or not in effect while the node keeps
-// running. The log names each once, and the status warns until it is repaired. It is safe for
-// concurrent use.
+// settingFaults collects the problems with settings and files that do not stop the node, such as an unreadable
+// --admin-token-file. The log mentions each problem once, and the cluster's status shows a warning until the
+// problem is fixed. settingFaults is safe for concurrent use.
 type settingFaults struct {
 	mu        sync.Mutex
 	bySubject map[string]string

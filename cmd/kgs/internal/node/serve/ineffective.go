@@ -12,9 +12,11 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
-// ineffectiveSettings returns a warning for each group of settings that does nothing without
-// another setting. Such nodes have always started and passed 'kgs status --check', so only the log
-// and 'kgs config print' show these warnings.
+// ineffectiveSettings returns warnings about settings that have no effect without another setting, such as
+// --backup-keep without --backup-dir.
+//
+// Only the log and 'kgs config print' show these warnings. Earlier releases let such a node start and pass 'kgs
+// status --check', and that must not change.
 func (f *nodeFlags) ineffectiveSettings(flags *pflag.FlagSet, from settings.Sources) (warnings []string) {
 	backupDir, isBucket := f.backups.Dir()
 	hasGroupRule := slices.ContainsFunc(f.signIn.Roles, func(rule string) bool { return strings.HasPrefix(strings.TrimSpace(rule), "group:") })

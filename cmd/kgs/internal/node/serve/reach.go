@@ -10,9 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// warnAboutAddrs logs why other machines may be unable to reach the node, and repeats that until
-// the node is ready. These settings are no errors, because each works on one machine or behind a
-// proxy. Nor does the node listen elsewhere instead, which would expose it.
+// warnAboutAddrs logs a warning if the address settings may keep other machines from reaching the node, for
+// example if the node advertises a loopback address. It repeats the warnings until the node is ready.
+//
+// Such settings are not errors, because they work if all nodes share a machine or are behind a proxy. Nor does
+// the node switch to another address by itself, because that could expose it to the network.
 func (p *process) warnAboutAddrs(node *cluster.Node) {
 	warnings := p.flags.addrWarnings(p.config, listenIP)
 	fails := func(check cluster.Check) bool { return !check.OK }

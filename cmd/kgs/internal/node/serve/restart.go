@@ -18,10 +18,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// A node must recover from a full disk by itself once there is space again, without a
-// supervisor. A running node waits for space in nearly all cases. There are two exceptions:
-// after a failed sync, its files can only be trusted once they have been reopened; and a start
-// may find no space.
+// This file helps a node to recover from a full disk by itself, without a supervisor. A running node normally
+// just waits until there is space again. Two cases need more:
+//
+//   - A sync has failed. The node can trust its files only after reopening them, so the process restarts itself
+//     (RestartIfNeeded).
+//   - The disk is full when the node starts. The process then keeps trying to open the node (openNode).
 
 // restartError is an error after which the node should restart.
 type restartError struct{ err error }
@@ -32,10 +34,11 @@ func (e restartError) Unwrap() error { return e.err }
 // diskFullRetry is the interval between attempts to start while the disk is full.
 const diskFullRetry = time.Second
 
-// RestartIfNeeded restarts the node if the command has ended with an error that calls for it.
-// It replaces the process with a new one of the same program and settings. This removes
-// whatever is blocked in the old process, and a supervisor notices no exit. It returns if no
-// restart is needed, if the restart fails, or if ctx ends.
+// RestartIfNeeded restarts the node if err, the error of 'kgs serve', asks for a restart. It uses exec to replace
+// the process with the same program and settings. That gets rid of any blocked goroutines, and a supervisor sees
+// no exit.
+//
+// RestartIfNeeded returns only if no restart is needed, if the restart fails, or if ctx ends.
 func RestartIfNeeded(ctx context.Context, err error) {
 	if !errors.As(err, new(restartError)) || !cancelable.Sleep(ctx, diskFullRetry) {
 		return
@@ -68,9 +71,12 @@ func restartArgs(args []string) []string {
 	return append(slices.Clip(args), done)
 }
 
-// openNode opens the node. While the disk is too full, it tells clients so and retries; in that
-// case it returns a new listener. It returns neither a node nor an error if the process stops
-// meanwhile.
+// openNode opens the node, and returns it with the listener on which to serve HTTP. That is normally the given
+// listener.
+//
+// If the disk is too full, openNode retries until there is space. Meanwhile a temporary HTTP server tells clients
+// why the node is waiting. Stopping that server closes the listener, so openNode then returns a new listener. If
+// the process is told to stop during the wait, the node and the error are both nil.
 func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, error) {
 	node, err := cluster.Open(p.config)
 	if !errors.Is(err, cluster.ErrDiskFull) {

@@ -9,10 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 )
 
-// A stranger is a caller on another machine, or behind a proxy. While --auth is unset, strangers need a
-// token, and callers on this machine do not. That is not enough for a node that is meant for strangers:
-// it would pass its health checks and refuse all its callers, or admit them through a proxy that leaves no
-// sign in the request. Such a node starts only if --auth is written, or if its state requires tokens.
+// This file makes the operator choose --auth for a node that serves strangers: callers on other machines, or
+// behind a proxy.
+//
+// If --auth is unset, strangers need a token, and callers on this machine do not. That default is bad for a node
+// that is meant for strangers. The node would pass its health checks but refuse all its callers. Or, behind a
+// local proxy that adds no header, it would mistake strangers for local callers and admit them all. So such a
+// node starts only if --auth is set, or if its stored state already requires tokens.
 
 // isHTTPExposed reports whether the HTTP address is in a network that --insecure does not vouch for.
 func (f *nodeFlags) isHTTPExposed() bool { return !f.insecure && isExposed(f.httpAddr) }

@@ -27,9 +27,12 @@ func showAdminToken(stdout io.Writer) func(text, file string) {
 	}
 }
 
-// readAdminToken returns the token in --admin-token-file, or why the node cannot start. A node with
-// data can do without the file, so that a lost file does not keep a running cluster down. It keeps the
-// error in adminTokenFault.
+// readAdminToken returns the token in --admin-token-file, or "" if the flag is not set. An error means that the
+// node cannot start.
+//
+// If the file is unusable but the node already has data, the node starts anyway, so that a lost file does not
+// keep an existing cluster down. readAdminToken then returns "", and saves the error in f.adminTokenFault for a
+// warning.
 func (f *nodeFlags) readAdminToken() (string, error) {
 	if f.adminTokenFile == "" {
 		return "", nil

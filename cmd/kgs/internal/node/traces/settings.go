@@ -20,10 +20,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// The variables are those of OpenTelemetry's specification of the OTLP exporter. As it
-// requires, an empty variable counts as unset, and a value that is not understood is ignored
-// with a warning. The library reads them too, but 'kgs config print' could not show its warnings, and it
-// would start without a certificate that it cannot load.
+// This file reads the environment variables that OpenTelemetry specifies for an OTLP exporter. As the
+// specification requires, an empty variable counts as unset, and an invalid value is ignored with a warning.
+//
+// The OpenTelemetry library can read these variables itself, but we do not rely on that. 'kgs config print' could
+// not show the library's warnings. And if the library cannot load a certificate, it continues without the
+// certificate.
 
 const (
 	tracesPrefix   = "OTEL_EXPORTER_OTLP_TRACES_"

@@ -3,8 +3,8 @@
 // The SDK creates the batches and reads some environment variables itself (OTEL_TRACES_SAMPLER,
 // OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES). Package otlptracehttp sends them.
 //
-// If the collector is down, the node retries a batch for 30 s, then logs dropping traces. Up to 2,048 spans
-// wait meanwhile; further ones are lost.
+// If the collector is down, the node retries a batch for 30 s. Then it drops the batch, and logs "dropping
+// traces". Up to 2,048 further spans are queued meanwhile, and any more are lost.
 package traces
 
 import (

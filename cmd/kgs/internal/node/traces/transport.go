@@ -13,11 +13,15 @@ import (
 // maxPause is the longest pause that a collector can ask for.
 const maxPause = time.Hour
 
-// transport adds what the library's client lacks. That client drops the query and the password of the
-// collector's URL. And it forgets a Retry-After together with the batch, which it drops at once if the
-// time is over a minute, so a long pause would bring more requests than a short one.
+// transport is an http.RoundTripper that works around two shortcomings of the OpenTelemetry library's HTTP
+// client:
 //
-// It is not safe for concurrent use.
+//   - The client drops the query and the password from the collector's URL. transport uses the full URL.
+//   - If the collector asks for a pause of over a minute (Retry-After), the client drops the batch, forgets the
+//     pause, and sends the next batch. A long pause would thus cause more requests than a short pause. transport
+//     remembers the pause, and sends nothing to the collector until the pause is over.
+//
+// A transport is not safe for concurrent use.
 type transport struct {
 	next      http.RoundTripper
 	url       *url.URL

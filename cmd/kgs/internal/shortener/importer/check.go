@@ -89,9 +89,12 @@ func (im *importer) checkEach(ctx context.Context, rows []linkfile.Row, answers 
 	checks.Wait()
 }
 
-// keyToFetch returns the key of the link that the importer must fetch to interpret an answer, or "" if the
-// answer is clear. For example, a node may replay an answer, and not know whether the link was
-// changed or deleted since.
+// keyToFetch takes the cluster's answer a to the request to create the link want. If the answer leaves the
+// outcome unclear, keyToFetch returns the key of the link that the importer must fetch to find out. Otherwise it
+// returns "".
+//
+// For example, a node answers a retry with the stored result of the first attempt, and may not know whether the
+// link was changed or deleted since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):

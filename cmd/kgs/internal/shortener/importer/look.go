@@ -27,10 +27,12 @@ type firstLook struct {
 	asks        bool
 }
 
-// look reads the start of a file. It fails if the file cannot be imported with these options.
+// look reads the first rows of a file, to preview the import. It fails if the file cannot be imported with these
+// options.
 //
-// A person who has not chosen is offered the short codes. Afterwards is too late: a second import
-// with the codes doubles the links and their visits.
+// The file may have short codes (the links' keys in another shortener) that the import would drop. If the user
+// has made no choice about the codes and can be asked, look prepares an offer to keep them. The offer must come
+// before the import: importing the file again with the codes would duplicate the links and their visits.
 func look(ctx context.Context, in *rereader, o options) (*firstLook, error) {
 	mayAsk := o.mayAsk()
 	l, err := readStart(ctx, in, o.Options, mayAsk)
@@ -51,9 +53,12 @@ func look(ctx context.Context, in *rereader, o options) (*firstLook, error) {
 	return l, nil
 }
 
-// readStart reads the rows of one batch. It stops at the first links of a pipe, which may be
-// slow, unless a person will decide on the result. In a file it goes on until it has found a
-// short code to keep.
+// readStart reads the first rows of the input, normally as many as fit in one batch. There are two exceptions:
+//
+//   - A pipe may be slow, so readStart stops once it has a few links to show, unless the user may be asked a
+//     question about the preview (mayAsk).
+//   - If the import is to keep short codes, and is still searching for their column, readStart reads on: up to
+//     the end of a regular file, or up to one batch of a pipe.
 func readStart(ctx context.Context, in *rereader, o linkfile.Options, mayAsk bool) (*firstLook, error) {
 	start, err := in.start()
 	if err != nil {

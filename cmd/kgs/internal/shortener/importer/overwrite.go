@@ -70,10 +70,13 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	return rowResult{err: taken.Err}
 }
 
-// hasOtherPassword reports whether a row may replace the password of a link that has one.
+// hasOtherPassword reports whether want, a row of the imported file, may have a different password than link, an
+// existing link with a password.
 //
-// Only a node can compare hashes, and only as a part of a whole link. So this asks whether the link
-// as it is, but with the row's hash, exists. No node compares a password with a hash.
+// If the row has a password hash, only a node can compare it with the stored hash, and a node compares only whole
+// links. So hasOtherPassword copies the existing link, inserts the row's hash, and asks in a dry run whether
+// exactly that link exists. A plain password cannot be compared at all, so it counts as different if the import
+// overwrites links.
 func (im *importer) hasOtherPassword(ctx context.Context, link client.Link, want client.NewLink) (isOther bool, err error) {
 	if want.PasswordHash == "" {
 		return want.Password != "" && im.overwrite, nil
@@ -162,9 +165,12 @@ func (im *importer) overwriteOne(ctx context.Context, planned rowResult) rowResu
 	return planned.done(&link)
 }
 
-// overwriteAll sends the changes of the results at these indexes in one batch. It returns the indexes of those
-// that were refused, which the caller must look up and settle again. That covers a link that somebody has edited
-// since the comparison, and a node of 0.13.0, which has no such batches.
+// overwriteAll updates existing links in one batch request. For each i in indexes, it sends results[i].change,
+// and stores the outcome in results[i].
+//
+// It returns the indexes of the changes that the cluster refused. The caller must fetch those links and compare
+// them with their rows again. A change is refused, for example, if somebody edited the link after the comparison,
+// or if the node runs 0.13.0, which cannot change links in batches.
 func (im *importer) overwriteAll(ctx context.Context, results []rowResult, indexes []int) (refused []int) {
 	if len(indexes) == 0 {
 		return nil

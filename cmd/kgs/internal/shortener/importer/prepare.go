@@ -39,11 +39,13 @@ func parseMap(values []string) (map[string]string, error) {
 	return pairs, nil
 }
 
-// askCluster sets the options that depend on the cluster: its time, which new links get, and
-// whether it accepts histories from this token. It fails only if no address leads to a node.
+// askCluster sets the options that depend on the cluster. One is the cluster's time, which new links get. The
+// others say whether this token may import a link's history, such as its creation time and its author. askCluster
+// fails only if no address leads to a node.
 //
-// Without an answer it assumes that the cluster accepts histories. A refused row can be
-// imported again, but a link that was created without its history keeps its alias.
+// If the cluster does not answer, askCluster assumes that histories are allowed, because that mistake is easier
+// to repair. A refused row can simply be imported again. But a link that was created without its history occupies
+// its alias, so a second import could not create the link again.
 func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
@@ -88,9 +90,9 @@ func askCutoff(ctx context.Context, s *remote.Session, o options) time.Time {
 	return o.Now.Add(-kept)
 }
 
-// precheck finds the faults that show only at the end of a file, before any link is created: a
-// wrong encoding, and a name in --map or --ignore that no row has. It leaves the file at its
-// start.
+// precheck reads through a file before any link is created, to find two faults that the import might otherwise
+// notice only at the end: a wrong text encoding, and a column name in --map or --ignore that no row has.
+// Afterwards it rewinds the file.
 func precheck(file io.ReadSeeker, o linkfile.Options) error {
 	rewind := func(err error) error {
 		_, seekErr := file.Seek(0, io.SeekStart)

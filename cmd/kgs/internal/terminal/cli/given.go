@@ -9,9 +9,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// pflag keeps the last value of a repeated flag, and drops the others without a word. That suits a flag that
-// says how to do something, whose value a script may override. But with 'codes revoke --take A --take B', A
-// would stay valid. So a repeated flag is refused, unless it is listed here or its value is a Collector.
+// These lists name the flags that a user may give more than once. Repeating any other flag is an error, unless
+// the flag's value is a Collector.
+//
+// The reason is that pflag silently keeps only the last value. That is useful for a flag such as --format, whose
+// value a script may override. But 'codes revoke --take A --take B' would revoke only B, and leave A valid.
 var (
 	// Counts and switches choose nothing, and lists keep all their values. A uint64 may be a floor or a version.
 	repeatableTypes = []string{"bool", "boolfunc", "int", "uint", "float64", "duration", "stringSlice", "stringArray"}

@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
-// Question lets a person confirm a step that cannot be undone. A command looks up what it would
-// destroy only if the question is due, so a script sends no request for it:
+// Question asks the user to confirm a step that cannot be undone. Check IsDue before looking up what the step
+// would destroy, so that a script, which is never asked, does not pay for that request:
 //
 //	if question.IsDue() {
 //		fmt.Fprintf(s.Stderr, "The link has %d visits.\n", visits)
@@ -38,9 +38,11 @@ func NewQuestion(cmd *cobra.Command) *Question {
 // IsConfirmed reports whether the user has given --yes, or has answered yes.
 func (q *Question) IsConfirmed() bool { return q.yes }
 
-// IsDue reports whether a person has typed the command, and has not confirmed yet. So a command
-// that is retried until --timeout asks only once. A script is not asked even on a terminal,
-// because it may be older than the question.
+// IsDue reports whether the command must ask now: a person typed the command, and has not confirmed yet. After a
+// yes, IsDue is false, so a command that retries until --timeout asks only once.
+//
+// A script is never asked, even if it runs on a terminal. The script may have been written for a release that did
+// not ask this question.
 func (q *Question) IsDue() bool { return q.IsDueOnTerminal() && !isScripted(q.cmd.InOrStdin()) }
 
 // IsDueOnTerminal is IsDue, but is also true for a script on a terminal. It is only for the

@@ -50,9 +50,11 @@ func unknownCommandError(group *cobra.Command, name string) error {
 	return UsageError(topic, "no command %q: did you mean %s?", name, strings.Join(paths, " or "))
 }
 
-// similarCommands returns what a user may mean by a name that the group does not have.
-// Misspellings come last, because short names are all alike: "take" is two letters away from
-// "tags".
+// similarCommands returns the commands to suggest if the user typed name, which is not a subcommand of group. It
+// tries three searches, and returns the first result: commands that list the typed words in SuggestFor, commands
+// with that name or a synonym, and commands with a similar spelling.
+//
+// Spelling comes last, because short names all look alike: "take" is only two letters away from "tags".
 func similarCommands(group *cobra.Command, name string) []*cobra.Command {
 	_, typed, _ := strings.Cut(group.CommandPath()+" "+name, " ")
 	isGuessed := func(cmd *cobra.Command) bool { return slices.Contains(cmd.SuggestFor, typed) }

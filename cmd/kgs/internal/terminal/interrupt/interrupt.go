@@ -61,9 +61,11 @@ func Catch(hangup bool) context.Context {
 // to ignore it.
 const delivery = time.Second
 
-// Reraise ends the process with the signal that has ended a context of Catch. It returns if
-// there was none. A shell stops a script at Ctrl-C only if the command has died of the signal;
-// an exit code is not enough.
+// Reraise kills the process with the signal that cancelled ctx, a context from Catch. If no signal cancelled ctx,
+// Reraise just returns.
+//
+// Exiting with an error code would not be enough: after Ctrl-C, a shell aborts its script only if the running
+// command died of the signal.
 func Reraise(ctx context.Context) {
 	c, ok := errors.AsType[cause](context.Cause(ctx))
 	if !ok {

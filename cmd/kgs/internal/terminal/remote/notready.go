@@ -63,9 +63,10 @@ func isAnyReady(err error) bool {
 // checkInReport matches the start of a check in a report of /readyz?verbose.
 var checkInReport = regexp.MustCompile(`, (\[[+-]\])`)
 
-// failedChecks returns the checks of a report that say why a node is not ready. Without a leader,
-// the node cannot catch up, so that check would only mislead. Until a new node has a state,
-// it adds nothing to the check "cluster".
+// failedChecks takes a node's readiness report, and returns the failed checks, separated by commas.
+//
+// It leaves out the check "caught-up" if "leader" or "cluster" failed too. A node cannot catch up without a
+// leader, or before it has joined a cluster, so that failure would only distract from the cause.
 func failedChecks(report string) string {
 	lines := checkInReport.ReplaceAllString(strings.TrimSuffix(report, ", not ready"), "\n$1")
 	isExplained := strings.Contains(report, "[-]leader ") || strings.Contains(report, "[-]cluster ")

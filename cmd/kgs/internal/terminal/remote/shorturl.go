@@ -28,9 +28,9 @@ type namedLink struct {
 	Guessed bool
 }
 
-// Parse returns the link of a short URL, with or without its scheme. Like a node, it ignores
-// the query, a final slash, the + of a preview, and the punctuation that a text has put around
-// the URL.
+// Parse returns the domain and the key of the link that a short URL names. The URL may lack its scheme. As a node
+// does, Parse ignores the query, a trailing slash, the trailing + that asks for a preview page, and punctuation
+// that was copied along with the URL, such as brackets.
 func (s linkSite) Parse(text string) (namedLink, error) {
 	u, err := parseURL(strings.TrimFunc(text, isAttached))
 	if err != nil {

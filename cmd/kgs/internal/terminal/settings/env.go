@@ -53,9 +53,13 @@ func (m Misspelling) String() string {
 	return fmt.Sprintf("%s is not a setting: did you mean %s?", m.Name, EnvName(m.Like.Name))
 }
 
-// LosesSetting reports whether the variable can hardly be anything but a typing error, and would have
-// changed a flag that nothing else has set. A short name or a prefix, such as KGS_BIN or KGS_BACKUP,
-// resembles a setting by chance.
+// LosesSetting reports whether a misspelled environment variable has probably cost the user a setting, as with
+// KGS_BACKUPDIR for KGS_BACKUP_DIR. All of these must hold:
+//
+//   - The name is almost certainly a typo. A short name or a mere prefix, such as KGS_BIN or KGS_BACKUP, may
+//     resemble a setting by chance.
+//   - The variable's value differs from the setting's default.
+//   - The setting still has its default value.
 func (m Misspelling) LosesSetting() bool {
 	const shortName = len("KGS_GEOIP")
 
@@ -65,9 +69,9 @@ func (m Misspelling) LosesSetting() bool {
 	return isTypo && isChange && m.Like.Value.String() == m.Like.DefValue
 }
 
-// MisspelledVariables returns each variable that resembles a setting, such as
-// KGS_BACKUPDIR. They are not errors, because scripts and Kubernetes set other variables that
-// start with KGS_.
+// MisspelledVariables returns the environment variables whose names resemble a setting but match none, such as
+// KGS_BACKUPDIR for KGS_BACKUP_DIR. Such variables are not errors, because scripts and Kubernetes also set
+// variables that start with KGS_.
 func MisspelledVariables(flags *pflag.FlagSet) (found []Misspelling) {
 	for _, pair := range os.Environ() {
 		variable, value, _ := strings.Cut(pair, "=")
