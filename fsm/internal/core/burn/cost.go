@@ -77,9 +77,12 @@ func (f Floors) Costs(rows []*pb.Keyspace, isDisaster bool) []Cost {
 	return Compare(rows, after, suspended)
 }
 
-// Compare returns the cost of a burn for each key space. before has the rows of all tiers before the burn.
-// after has the same rows with their new high-water marks and unused counts, plus any added tiers. suspended has
-// the names of the key spaces that are suspended with the burn.
+// Compare returns, for each key space, how many keys a restore or a recovery burns (discards), and how many keys
+// remain.
+//
+// A key space has one row for each key length. before holds the rows of all key spaces before the burn. after
+// holds the same rows with HighWaterMark and Unused updated, plus the rows of any key lengths that the burn adds.
+// suspended names the key spaces that also stop issuing keys (see package disaster).
 func Compare(before, after []*pb.Keyspace, suspended map[string]bool) (costs []Cost) {
 	for _, row := range before {
 		if _, isLast := spacerow.Offset(row, before); isLast {

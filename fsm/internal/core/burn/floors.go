@@ -314,9 +314,13 @@ func (f Floors) FloorLimit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Exclu
 // IsSet reports whether the admin gave any floor.
 func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 0 }
 
-// CountFrom returns the position to which an admin adds the number of lost keys to get a floor. last is the row
-// of a key space's last tier. The position lies above all generated keys, the longer keys that are burned in
-// advance, and the excluded keys that leases have yet to pass. The floor itself adds aliases and jumps.
+// CountFrom helps an admin to choose a floor, the key number below which kgs never issues a key again. The admin
+// adds the number of keys that lost writes may have issued to the result. For example, if CountFrom returns
+// 50,000 and up to 2,000 keys were lost, the floor is 52,000. last is the key space's row with the longest keys.
+//
+// The result is the sum of all generated keys, the longer keys that will be discarded when the key space grows,
+// and the excluded (banned) keys that kgs has yet to skip. It leaves out the keys that users chose for links and
+// that new leaders skip, because kgs adds those when it applies the floor.
 func CountFrom(last *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	inShorterTiers, _ := spacerow.Offset(last, rows)
 	position := inShorterTiers + last.HighWaterMark + last.NextBurned

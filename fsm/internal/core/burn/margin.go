@@ -14,7 +14,7 @@
 // 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the current
 // length, the burn continues among the keys of the next length, even if the key space gets those only later.
 //
-// As an example of a disaster, take a key space of a million keys that has issued 200,000. A recovery burns:
+// As a fuller example, take a key space of a million keys that has issued 200,000. A recovery burns:
 //
 //   - 100,000 keys, a tenth of the key space, which the lost nodes may have issued without the survivor's
 //     knowledge. With blocked words, their leaders stepped over some keys, so this becomes 111,111.
@@ -41,7 +41,8 @@
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
-// Package disaster lowers the limit of a small key space, which is suspended instead.
+// A small key space also stops issuing keys until an admin has listed the keys in use. It therefore needs less of
+// a margin, and package disaster may lower its limit.
 //
 // This package only computes the limit. Packages restore and
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys. A restore may leave some keys below

@@ -19,16 +19,17 @@ import (
 // of them, it refuses further redemptions in that key space until an admin accepts the loss. If the node
 // merely issued keys, redemptions continue.
 //
-// A node reports only the redemptions that it has, and not that it is missing some. For example, n3 redeems a
-// code and rejoins n2, which suspends the key space. If n2 now rejoins a third side, n1, then n1 learns of
-// neither the redemption nor the suspension, and the code works again. So an admin must repeat the lost
-// redemptions at n2 before n2 rejoins.
+// A node reports the redemptions that it knows, but not that it is itself missing some. That matters if the
+// cluster has split three ways. For example, n3 redeems a code and then rejoins n2, so n2 suspends the key space.
+// If n2 now rejoins n1, then n1 learns of neither the redemption nor the suspension, and the code works again. So
+// an admin must repeat the lost redemptions at n2 before n2 rejoins n1.
 
 const (
-	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the
-	// cluster can check whether it missed any. The node reports only its newest ones, which is normally
-	// enough. If the cluster has even one of them, that one was made before the split, so the cluster has all
-	// older ones too. If the cluster has none of them, it assumes that it missed some.
+	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the cluster
+	// can check whether it missed any. The node reports only its newest redemptions, which is normally enough. If
+	// the cluster knows a reported redemption, that redemption happened before the split, and so did all older,
+	// unreported redemptions. If the report was cut short and the cluster knows no redemption in it, the cluster
+	// assumes that it also missed older redemptions.
 	//
 	// The weak spot is that "newest" goes by timestamp. If a leader's clock ran ahead while 10,000 codes were
 	// redeemed, those redemptions look newer than later ones, which the report may then leave out.

@@ -10,9 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Unrevoked returns the indexes of those keys of op that are issued codes and not revoked. It
-// returns none in command sets before SparedCodes, whose exclusions do not treat codes differently.
-// It returns none for a list of the keys in use either, which passes over all issued codes.
+// Unrevoked finds the issued, unrevoked voucher codes among the keys that an admin wants to exclude (ban). It
+// returns their indexes in op.Keys, so that the exclusion can leave those codes valid, or revoke them on request.
+//
+// It returns nil in two cases, in which the exclusion does not need the answer:
+//
+//   - The cluster is not yet upgraded to cmdset.SparedCodes, and so treats codes like any other key.
+//   - op.InUse is set: the admin is listing the keys in use, and such an exclusion skips all issued codes anyway.
 func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) || op.InUse {

@@ -1,37 +1,52 @@
 // Package disaster decides which key spaces stop issuing keys after the cluster has lost writes.
 //
-// A disaster is a recovery, a repair that loses log entries, or a restore that has a floor or whose backup has
-// another log than the cluster. Callers may then hold keys that the cluster knows nothing about. A copy of a
-// data directory, a rejoin, and an ordinary restore of the cluster's own backup are no disasters.
+// A disaster is an event after which callers may hold keys that the cluster knows nothing about. There are three
+// kinds:
 //
-// A disaster burns a margin in every key space (package burn). The margin assumes that the lost writes used
-// under a billion keys, and under a tenth of the key space. In a small key space, a tenth can be one print
-// run. And two restores of one backup burn the same margin, and then continue with the same few positions. No
-// margin cures that, but whoever issues such keys has a table of them. So kgs suspends a small key space until
-// an admin has excluded the keys in use.
+//   - a recovery, in which the cluster continues from one surviving node;
+//   - a repair of a damaged log that loses entries;
+//   - a restore in which the backup comes from a different log than the cluster's, or for which the admin gives a
+//     floor (a key number below which kgs never issues a key again).
+//
+// Copying a data directory, rejoining a node, and an ordinary restore of the cluster's own backup are not
+// disasters.
+//
+// After a disaster, every key space discards (burns) the keys that the lost writes may have issued. Package burn
+// computes this safety margin, and assumes that the lost writes used under a billion keys, and under a tenth of
+// the key space. For a small key space, one with under ten billion keys, the margin is not safe enough. A single
+// print run of vouchers can use a tenth of the keys. And two restores of the same backup burn the same margin, so
+// both then issue the same few keys.
+//
+// No margin solves that. But whoever uses such keys normally has a table of them. So kgs suspends a small key
+// space: it issues no keys until an admin has excluded (banned) the list of keys in use, and has resumed the key
+// space.
 //
 // # Invariants
 //
 //  1. A suspended key space leases no keys, and gives none to a new link or a batch of voucher codes. The
 //     leader's buffers are empty when a suspension begins: a recovery runs on a stopped node, a restore pauses
 //     the leader, and a new key space has no buffer yet.
-//  2. Each disaster suspends every small key space anew, whether the cluster or the backup has brought it.
-//  3. Only a resume that began after the disaster ends a suspension. Each suspension has its own [ID]. A client
-//     reads the id before it sends the first key, and names the id when it has sent the last. A disaster in
-//     between may have lost some of those exclusions, but it has also changed the id.
-//  4. The lost writes may have created a key space that no copy knows. So from a disaster until an admin
-//     confirms that none is missing, a small key space is created suspended. The confirmation resumes nothing.
+//  2. Each disaster starts a new suspension for every small key space, whether the key space comes from the
+//     cluster or from the backup.
+//  3. A suspension ends only if the admin began to send the list of keys after the disaster. Each suspension has
+//     its own [ID]. The client reads the id before it sends the first key, and passes the id when it resumes the
+//     key space. A second disaster in between may lose some of the exclusions, but it also changes the id, so the
+//     resume is refused.
+//  4. The lost writes may have created a key space of which no record survives, and an admin may create it again.
+//     So after a disaster, every new small key space starts suspended, until an admin confirms that no key space
+//     is missing. That confirmation does not end any suspension.
 //  5. A key in the admin's list is never issued: it is excluded, or it is used and can never become unused. That
 //     includes longer keys, because the lost writes may have grown the key space.
-//  6. The margin of a suspended key space is only a cushion for keys that the list misses. So it burns at most
-//     half of the keys that are left ([Cap]). Only an admin's floor burns more.
-//  7. The list does not say who holds a key, so after a disaster, a retry gets no stored keys of a
-//     small key space (package dedup). And no receipt returns keys after a recovery, which replaces the secret
-//     with one of its own, even if another recovery began with the same state (package receipts). After a restore,
-//     no lost receipt names a new lease ([SkippedLeases]).
+//  6. In a suspended key space, the margin only guards against keys that the admin's list misses. So the margin
+//     burns at most half of the remaining keys ([Cap]). Only an admin's floor burns more.
+//  7. The list does not say who holds a key. So after a disaster, a retried request does not get the stored keys
+//     of its first attempt if the key space is small (package dedup). Nor can a caller give back somebody else's
+//     keys with an old receipt, the signed proof that it was given keys. A recovery replaces the signing secret,
+//     with a different result even for two recoveries from the same state (package receipts). A restore skips the
+//     lease ids that old receipts may name ([SkippedLeases]).
 //
-// Nothing here depends on a clock being right. The commands say whether they are disasters, so a recovery or a
-// restore of an older release suspends nothing when its log is replayed.
+// Nothing here depends on a clock being right. Each recovery or restore command has a flag that says whether it
+// is a disaster. Older releases never set that flag, so replaying their logs suspends nothing.
 //
 // Tests: the file disaster_test.go in package fsm and in test/cluster/recovery.
 package disaster
@@ -49,10 +64,12 @@ const LargeKeyspace = 10_000_000_000
 // IsSmall reports whether a key space is small. last is the row of its last tier, which has the longest keys.
 func IsSmall(last *pb.Keyspace) bool { return spacerow.Space(last).Size() < LargeKeyspace }
 
-// Suspends returns the names of the key spaces that a disaster suspends. rows are the tiers that are known
-// before the disaster burns keys, ordered by id.
+// Suspends returns the names of the key spaces that must stop issuing keys after the cluster has lost writes.
+// Those are the small key spaces ([IsSmall]), for which discarding a margin of keys is not enough to prevent
+// duplicates. rows are the rows of all key spaces before any keys are discarded, ordered by id.
 //
-// A key space that is still suspended gets a new suspension too, even if a floor has since made it large.
+// The result also includes every key space that is still suspended from an earlier loss, even if it has since
+// grown to longer keys and is no longer small.
 func Suspends(rows []*pb.Keyspace) map[string]bool {
 	names := map[string]bool{}
 	for _, row := range rows {
@@ -68,11 +85,15 @@ func Suspends(rows []*pb.Keyspace) map[string]bool {
 // not do, because two clusters that restore the same backup can do so at the same index.
 func ID(tx *txn.Txn) uint64 { return max(uint64(tx.Time)<<20^tx.Index, 1) }
 
-// SkippedLeases returns how many lease ids the restore in the current entry skips, if that restore is a disaster.
+// SkippedLeases returns how many lease ids a restore must skip if the cluster has lost writes. A lease is a
+// reservation of keys. A caller gives keys back with a signed receipt, which names the keys and their lease.
 //
-// A restore keeps the secret for receipts. After a rollback of all disks, the lost writes have signed receipts with
-// that secret, and with the lease ids that come next. Such a receipt would return keys that a new caller holds.
-// The number depends on the entry's time, because the lost writes may have begun with a restore too.
+// For example, Ann gets keys from lease 8. Then all disks are rolled back to lease 7, and an admin restores a
+// backup. A restore keeps the signing secret, so Ann's receipt still verifies. If the next lease got the id 8
+// again, Ann could give back keys that now belong to Bob.
+//
+// The number is pseudorandom, and depends on the time of the current log entry. A fixed number would not do,
+// because the lost writes may have begun with a restore that skipped the same ids.
 func SkippedLeases(tx *txn.Txn) uint64 {
 	return ID(tx) * 0x9e3779b97f4a7c15 >> 33 // Fibonacci hashing to 31 bits
 }
@@ -84,12 +105,15 @@ func KeysToKeep(last *pb.Keyspace) uint64 {
 	return min(free, (free+last.Buffered+1)/2)
 }
 
-// Cap lowers the burn limit of a suspended key space's last tier, so that keep positions stay free. It does
-// not go below floorLimit, which is the limit of the admin's floor, or 0 without one.
+// Cap keeps a restore or a recovery from discarding too many keys of a suspended key space. Keys are numbered,
+// and the free keys below limit are about to be discarded. Cap lowers limit so that keep keys stay free. But it
+// never goes below floorLimit, the limit that the admin asked for, which is 0 if there is none. last is the key
+// space's row with the longest keys.
 //
-// If too few positions lie above the high-water mark, some unused positions below it must stay free too.
-// keptUnused is their number. For example, a million keys have the high-water mark 990,000, and 40,000 below it
-// are unused. To keep 25,000, the limit is 990,000 and keptUnused is 15,000.
+// The keys that stay free are normally those that kgs has not generated yet, from last.HighWaterMark on. If there
+// are too few of them, some generated but unused keys must stay free too, and keptUnused says how many. For
+// example, 990,000 of a million keys are generated, and 40,000 of those are unused. To keep 25,000 keys, Cap
+// returns the limit 990,000, which spares 10,000 keys, and keptUnused = 15,000.
 func Cap(last *pb.Keyspace, keep, limit, floorLimit uint64) (capped, keptUnused uint64) {
 	if keep == 0 {
 		return limit, 0

@@ -208,10 +208,12 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, tier *tier, pos uint64, lease *
 	return nil
 }
 
-// provesKey reports whether the receipt of op came with the key at pos.
+// provesKey reports whether op's receipt proves that the caller was given the key numbered pos. A receipt is a
+// signed list of keys, which a caller gets together with the keys.
 //
-// The receipt must name the key's current lease. For example, if Ann gives a key back and a later lease gives
-// the key to Bob, Ann's receipt no longer works.
+// The receipt also names the lease (the reservation) from which each key came, and that must be the key's current
+// lease. For example, if Ann gives a key back and a later lease gives the key to Bob, Ann's receipt no longer
+// works.
 func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.Used) bool {
 	state := t.tx.State
 	receipt, secret := receipts.OpenWithAny(op.Link.Owner, state.ReceiptSecret, state.EarlierReceiptSecrets, op.Receipt)
@@ -230,10 +232,13 @@ func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.
 	return receipts.NamesLastHolder(receipt, receipts.Find(state.EarlierReceiptSecrets, secret), pos, lease.Lease)
 }
 
-// provesBurned reports whether the key at pos is burned, and the receipt of op shows who took the key before a
-// disaster. Such a key is never issued again, so the link takes it from nobody.
+// provesBurned reports whether a caller may create a link under the key numbered pos, although a restore or a
+// recovery has burned the key (marked it as used for good). The caller may do so if op's receipt, its signed list
+// of keys, shows that it was given the key before the cluster lost writes. That harms nobody else, because kgs
+// never issues a burned key again.
 //
-// A restore leaves the id of the lease in the rows that it burns. All other burned rows have the id 0.
+// The check needs the id of the key's last lease (reservation), row.Lease. A restore keeps that id when it burns
+// a leased key. For all other burned keys, the id is 0.
 func (t *Tables) provesBurned(op *pb.CreateLink, tier *tier, pos uint64) bool {
 	state := t.tx.State
 	row := tier.holderAt(pos)

@@ -270,10 +270,13 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 	return nil
 }
 
-// ProtectIfNew gives the first key space of a new cluster the setting that later key spaces get at their
-// creation: writers need receipts. It runs when a cluster goes from the first command set straight to
-// cmdset.WritersReceipts, because Init runs before that switch. A cluster that has leased keys is not new, and
-// keeps its settings.
+// ProtectIfNew turns on WritersNeedReceipt for the default key space of a new cluster. With that setting, a
+// caller with the role write can create a link under an issued key only by showing the key's receipt.
+//
+// Other key spaces get the setting when they are created. But Init creates the default key space while the
+// cluster still uses the first version of the log commands, which lacks the setting. So ProtectIfNew runs when a
+// cluster switches from that version straight to cmdset.WritersReceipts or later. If the cluster has already
+// reserved keys, it is not new, and keeps its settings.
 func (t *Tables) ProtectIfNew() {
 	if tiers := t.byName[spacerow.Default]; tiers != nil && t.tx.State.NextLease <= 1 {
 		lastOf(tiers).row.WritersNeedReceipt = true

@@ -107,8 +107,8 @@
 //     ignore it.
 //   - A retired key space leases no keys, and gives none to new links. Keys that were issued earlier can
 //     still be bound and returned. New key spaces still must not overlap with it.
-//   - A suspended key space issues no keys either, until an admin has excluded the keys in use (package
-//     [disaster]).
+//   - After the cluster has lost writes, a small key space is suspended. It issues no keys until an admin has
+//     excluded the keys in use (package [disaster]).
 //   - A key space adds a tier only when all keys of its last tier have been generated. So a restore or a
 //     recovery can number the positions of all tiers as one sequence. A lease contains keys of one tier.
 //   - The default key space grows unless an admin turns growth off. Other key spaces grow only on request,

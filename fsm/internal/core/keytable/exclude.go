@@ -104,10 +104,13 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	return &pb.Result{Excluded: report}
 }
 
-// reachableTiers returns the tiers of a key space, and those to which it can still grow.
+// reachableTiers returns a key space's tiers, one for each key length, followed by the tiers of the longer keys
+// to which it can still grow. Exclude needs the future tiers so that an excluded key stays excluded when the key
+// space grows.
 //
-// Exclude needs the future ones too, so that a key stays excluded when the key space grows. Lost log entries
-// may have turned growth on, so the setting does not matter for the keys in use, or during a suspension.
+// A key space whose growth is turned off normally has no future tiers. But lost log entries may have turned
+// growth on and issued longer keys. So reachableTiers assumes that growth is on in two cases: if the key space is
+// suspended after such a loss, and if inUse is set, which means that the admin is listing the keys in use.
 func reachableTiers(tiers []*tier, inUse bool) []spacerow.Tier {
 	last := lastOf(tiers).row
 	if inUse || tiers[0].row.Suspension != 0 {

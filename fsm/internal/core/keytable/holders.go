@@ -133,9 +133,10 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	// A restore burns leased keys, but normally saves their leases in held_keys. If it does not, it adds itself
 	// to state.Recoveries. So the lease may have been erased if that list has grown since the lease.
 	//
-	// The list also has the disaster recoveries, which erase no leases. If one of those wrote row, the lease was
-	// already gone. A recovery's row has the same log index as its item in the list, whereas a restore's row
-	// normally has an earlier one.
+	// state.Recoveries also lists the recoveries from a surviving node, which erase no leases. If such a recovery
+	// burned this key, the lease had already ended. To tell the two apart, compare log indexes: a row that a
+	// recovery burned has the index of that recovery, whereas a row that a restore burned normally has an earlier
+	// index than the restore.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

@@ -27,7 +27,8 @@ type Proof struct {
 // Normally any client may present a receipt, even one that was issued to somebody else. The exception is a
 // receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.
 //
-// The short receipts get the secret of the original, so that they permit no more than the original does.
+// The Proof signs its short receipts with the secret that verified the original receipt. So if the original has
+// an earlier secret, which permits links but not giving keys back, the short receipts have the same restriction.
 func (s *Spaces) OpenProof(owner string, current []byte, earlier []*pb.EarlierSecret, signed []byte) *Proof {
 	receipt, secret := receipts.OpenWithAny(owner, current, earlier, signed)
 	if secret == nil {

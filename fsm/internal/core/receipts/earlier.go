@@ -18,11 +18,13 @@ import (
 // maxEarlier is the number of disasters for which a receipt still permits links.
 const maxEarlier = 32
 
-// NextSecret returns the secret that replaces another. It cannot be derived from receipts. disaster is the id of
-// the disaster, or 0 for a copy or a recovery of an older release.
+// NextSecret derives the secret that signs receipts after a recovery from the previous secret. Nobody can compute
+// the result from receipts. disaster is an id that is unique to this recovery. It is 0 if the recovery only makes
+// a copy of a cluster, or was written by an older release.
 //
-// Two recoveries can begin with the same state, for example from one disk snapshot. Both then give the same ids
-// to their leases. If they had the same secret too, a receipt of one would return keys that the other has issued.
+// The id matters because two recoveries can start from the same state, for example from one disk snapshot. Both
+// clusters then use the same ids for their next leases (reservations of keys). If they also had the same secret,
+// a caller could use a receipt from one cluster to give back keys that the other cluster issued to somebody else.
 func NextSecret(secret []byte, disaster uint64) []byte {
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte("after a recovery"))
@@ -42,9 +44,13 @@ func Current(state *pb.ClusterState) *pb.EarlierSecret {
 	}
 }
 
-// ForBackup returns the earlier secrets of a state and its current one, with only their link secrets. Anybody
-// with a backup can compute every key, and with a whole secret could also return the keys of others. That goes
-// for earlier secrets too, because a recovery derives the next secret from the last.
+// ForBackup returns what a backup stores of the cluster's current and earlier secrets for receipts. For each
+// secret, it includes only the derived link secret, which can verify a receipt for creating links, but cannot
+// sign a receipt for giving keys back.
+//
+// Anybody who has a backup can compute every key. With the full secret, that person could also forge receipts,
+// and give back other callers' keys. Earlier secrets are just as sensitive, because each secret is derived from
+// the previous one.
 func ForBackup(state *pb.ClusterState) []*pb.EarlierSecret {
 	all := Keep(state.EarlierReceiptSecrets, Current(state))
 	for i, e := range all {
@@ -132,11 +138,16 @@ func openFirstHalf(linkSecret, signed []byte) (Receipt, error) {
 	return decode(signed[start:])
 }
 
-// NamesLastHolder reports whether a receipt under an earlier secret shows the last known holder of the key at
-// pos. knownLease is the last lease of that key in the state, or 0 if the key was free or returned when it was
-// burned. If the result is false, the state shows that the key may have gone to somebody else.
+// NamesLastHolder decides whether a receipt from before a loss of log entries still lets its holder create a link
+// under the key numbered pos. It returns false if the state shows that the key may have gone to somebody else. It
+// cannot tell whether the holder gave the key back in the lost entries.
 //
-// Nobody can know whether the holder returned the key in the lost entries.
+// signer is the earlier secret that signed the receipt. knownLease is the id of the key's last known lease
+// (reservation), or 0 if the key was free or had been given back when it was burned (marked as used for good).
+//
+// For example, the surviving log ends with lease 7, and knownLease is 0. A receipt for lease 9 is accepted,
+// because that lease was in the lost entries. A receipt for lease 5 is not, because its holder must have given
+// the key back.
 func NamesLastHolder(r Receipt, signer *pb.EarlierSecret, pos, knownLease uint64) bool {
 	lease, listed := LeaseOf(r, pos)
 	switch {
