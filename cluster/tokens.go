@@ -89,9 +89,9 @@ func (n *Node) Tokens(ctx context.Context, level Level) ([]fsm.IdentifiedToken, 
 	return n.machine.Tokens(), nil
 }
 
-// EndingTokens returns the tokens that an admin should renew or revoke, ordered by expiry. It lists a token from
-// a week before its expiry until a week after, if the token's lifetime is at least two weeks. It leaves out a
-// token that a newer token with the same name and rights has replaced.
+// EndingTokens returns the tokens that an admin should renew or revoke, ordered by expiry. It lists a token from a
+// week before its expiry until at most a week after, if the token's lifetime is at least two weeks. It leaves out
+// a token if a newer token with the same name and rights is valid at least as long.
 //
 // EndingTokens reads this node's own state, and returns nothing unless the node requires tokens.
 func (n *Node) EndingTokens() []fsm.IdentifiedToken { return n.tokens.Ending() }

@@ -47,8 +47,10 @@ import (
 //
 // Here is an example of a needless report. A caller takes 50,000 keys, an admin takes a snapshot of a follower's
 // VM, and the caller returns the keys. If the follower later rejoins from that snapshot and reports, the cluster
-// can burn all 50,000. Such a report makes the cluster suspend the redemption of voucher codes in only one rare
-// case: if an admin once had to repeat over 10,000 lost redemptions in the key space.
+// can burn all 50,000. Such a report suspends the redemption of voucher codes only if the cluster once lost over
+// 10,000 of the directory's redemptions, and an admin repeated them. The report has only the newest 10,000, and
+// the repeated ones have other timestamps. So the cluster recognizes none of them, and assumes that it lacks older
+// redemptions (codes.Reader.Lacks).
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

@@ -19,8 +19,9 @@ import (
 //
 //   - A raft configuration with only this node. It lets the node elect itself and commit all earlier entries.
 //   - A command that removes the other nodes, and burns the keys that they may have issued in entries that this
-//     node lacks. Burned keys are never issued. Unless DeclareCopy was called, the command also suspends the
-//     small key spaces (under ten billion keys), which then issue no keys until an admin resumes them.
+//     node lacks. Burned keys are never issued. Unless the node is a copy (see DeclareCopy), the command also
+//     suspends the small key spaces (under ten billion keys), which then issue no keys until an admin resumes
+//     them.
 //
 // A crash leaves both entries or none. If both are there, the next Open records the recovery in the identity
 // file. If a repair of damage or the recovery of a copy is interrupted, it must be repeated.

@@ -172,9 +172,9 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 // acceptRequest generates a token for the operator's request, writes it to the file pending, and returns it. It
 // returns "" if the operator has withdrawn the request.
 //
-// acceptRequest waits for a leader first, so that the operator can still withdraw the request while there is
-// none. Once the file exists, the outcome is unknown to the operator: the write of the token would wait for the
-// next leader, and might still succeed.
+// acceptRequest waits for a leader first, so that a request that is withdrawn during an outage certainly creates
+// no token. Once the file exists, the operator can only be told that the outcome is unknown, because the write of
+// the token waits for the next leader.
 func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
 	if err := a.catchUp(ctx); err != nil {
 		return "", err

@@ -162,8 +162,8 @@ func (l *Loop) isExpected(self identity.Hello, h identity.Handshake) bool {
 	return isEmptyInitial && isDialedAsMember && fitsList
 }
 
-// hasBootstrappedAgain reports whether this node has bootstrapped a single-node cluster by mistake. The handshake
-// h proves that if a node of another cluster dialed this node as one of its own members. This node must then have
+// hasBootstrappedAgain reports whether this node has bootstrapped a single-node cluster by mistake. The sign is a
+// handshake h in which another cluster has dialed this node as one of its members. This node must then have
 // started without its data, and bootstrapped before its real cluster could reach it.
 func (l *Loop) hasBootstrappedAgain(self identity.Hello, f Facts, h identity.Handshake) bool {
 	hasBootstrappedAlone := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0

@@ -15,8 +15,8 @@ const (
 )
 
 // AwaitLeaderStop delays the shutdown of a follower while the leader is stopping too. The leader needs a majority
-// to return its buffered keys, even when all nodes are stopped at once. So the follower briefly polls the
-// leader's status, and if the leader is stopping, waits until the leader has finished.
+// to return its buffered keys, even when all nodes are stopped at once. So the follower briefly polls the leader's
+// status, and if the leader is stopping, waits for it, for up to leaderStopTimeout.
 func (m *Mover) AwaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()

@@ -149,9 +149,9 @@ func better(a, b *candidate) *candidate {
 	return a
 }
 
-// transferAgain is how long the leader waits after a failed transfer before it tries the same node again. The
-// wait must include raft's next attempt to replicate to that node, which raft's backoff delays by up to 10.24 s.
-// An earlier transfer could leave raft's flag "transfer in progress" set (see leadership.StuckAfter).
+// transferAgain is how long the leader waits after a failed transfer before it tries the same node again. The wait
+// must include raft's next attempt to replicate to that node, which raft's backoff delays by up to 10.24 s. Trying
+// sooner could leave raft's flag "transfer in progress" set (see leadership.StuckAfter).
 const transferAgain = raftnet.Timeout + 11*time.Second
 
 // checkLastTransfer returns an error if a transfer to the node has failed within transferAgain.

@@ -391,9 +391,8 @@ func withCaveat(err error, answers []readiness) error {
 // votersIn returns the cluster's voters, as the ready nodes list them. It ignores the lists of nodes that are not
 // ready, because such a node may have missed the removal of a voter.
 //
-// If no ready node lists a voter, votersIn assumes that every node votes which has answered or is named in
-// --keep. Without --keep, each address at which no node answered also counts as a voter, with the address as its
-// id.
+// If no ready node lists a voter, votersIn counts each node that has answered or is named in --keep. Without
+// --keep, each address at which no node answered also counts as a voter, with the address as its id.
 func (r rollout) votersIn(answers []readiness) []string {
 	var voters []string
 	assumed := slices.Clone(r.keep)

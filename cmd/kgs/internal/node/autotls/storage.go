@@ -15,7 +15,7 @@ import (
 // cluster-wide lock for ordering certificates; lease stands for that period.
 //
 // Reads use the node's own copy of the state. That copy is current, because only the lock's holder writes, and
-// this node has applied the writes of earlier holders. Writes ignore the caller's context, and are cancelled when
+// this node has applied the writes of earlier holders. Writes ignore the caller's context, and are canceled when
 // the node loses the lock.
 type storage struct{ lease *lease }
 

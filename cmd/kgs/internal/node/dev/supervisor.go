@@ -143,8 +143,8 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	return cli.MultilineError(text + "\n  (complete log: " + s.nodes[i].logPath() + ")")
 }
 
-// supervise restarts node i whenever its process exits, until ctx is cancelled. It sends one value to started:
-// nil when the node first becomes ready, or an error if the node cannot start.
+// supervise restarts node i whenever its process exits, until ctx ends. It sends one value to started: nil when
+// the node first becomes ready or turns out to have been removed, or an error if the node cannot start.
 //
 // If a node has never been ready, and exits by itself or exceeds readyTimeout, supervise assumes that the node is
 // misconfigured, and gives up. If somebody killed the node instead, supervise restarts it.

@@ -61,7 +61,7 @@ func Catch(hangup bool) context.Context {
 // to ignore it.
 const delivery = time.Second
 
-// Reraise kills the process with the signal that cancelled ctx, a context from Catch. If no signal cancelled ctx,
+// Reraise kills the process with the signal that canceled ctx, a context from Catch. If no signal canceled ctx,
 // Reraise just returns.
 //
 // Exiting with an error code would not be enough: after Ctrl-C, a shell aborts its script only if the running
