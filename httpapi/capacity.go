@@ -65,8 +65,8 @@ type capacity struct {
 // newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
 // many such requests may run at once.
 //
-// One client may use only half of the slots, but that client may be a proxy for all users. So most kinds get two slots
-// per core, which lets one client use every core. Kinds whose requests may wait for the leader while they hold a slot
+// One client may use only half of the slots, but that client may be a proxy for all users. So it takes two slots
+// per core to let one client use every core. Kinds whose requests may wait for the leader while they hold a slot
 // get four per core. Kinds that need much memory get one per core.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()

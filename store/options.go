@@ -65,9 +65,9 @@ const (
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
-	// Pebble compacts level 0 when it has this many sublevels. With random keys, level 0 overlaps the whole
-	// next level, so every compaction rewrites that level. Fewer, larger compactions save a tenth of the CPU
-	// time of an import, at the cost of one more bloom filter check per read.
+	// l0Compaction is Pebble's L0CompactionThreshold: level 0 is due for compaction at half as many sublevels. With
+	// random keys, level 0 overlaps the whole next level, so every compaction rewrites that level. Fewer, larger
+	// compactions save a tenth of the CPU time of an import, at the cost of one more bloom filter check per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 

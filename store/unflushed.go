@@ -23,8 +23,8 @@ var filesOnly = &pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurabl
 // written. The hash of a key selects one bucket, which is the size of a CPU cache line, and two slots in that
 // bucket. A write stores its log index in both slots.
 //
-// Other keys can overwrite a slot, but only with a later index, so the lower of the two values is the best
-// bound. For example, if a key's slots hold 70 and 95, the key has not been written after entry 70.
+// Other keys can overwrite a slot, but only with a later index, so the lower of the two values is the best bound.
+// For example, if a key's slots hold 70 and 95, the key has not been written since entry 70 was applied.
 type lastWrites [][8]atomic.Uint64
 
 func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
@@ -37,9 +37,10 @@ func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
 // take an eighth of its memory.
 const memTableBytesPerBucket = 512
 
-// unflushed tracks which rows may have been written since Pebble's last flush. A lookup of any other row can
-// skip the memtables. When a state is opened, all its rows are in files. Only the writer's goroutine updates
-// an unflushed, and any goroutine may query it. Its positions are log indexes.
+// unflushed tracks which rows may have been written since Pebble's last flush. A lookup of any other row can skip
+// the memtables. It tracks single rows only in the watched tables; elsewhere, a write counts for the whole table.
+// When a state is opened, all its rows are in files. Only the writer's goroutine updates an unflushed, and any
+// goroutine may query it. Its positions are log indexes.
 //
 // unflushed may wrongly report a row as written: it records a write as soon as a batch takes it, even if the
 // batch is later dropped, and keys can share slots in lastWrites. Such a mistake only makes a lookup slower.

@@ -84,8 +84,11 @@ func (e *Error) Retryable() bool {
 }
 
 // isRateLimited reports whether the client has sent too many requests to this node.
+//
+// too_many_records has the same status, but is no limit on the client. It means that one node has sent 200,000 writes
+// while an earlier write is still unanswered, and it ends when that write is answered or times out.
 func (e *Error) isRateLimited() bool {
-	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords // too_many_records lasts for hours and applies to all nodes
+	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords
 }
 
 // isOverloaded reports whether the node is busy, so that new connections would make it worse.

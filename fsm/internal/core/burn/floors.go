@@ -314,9 +314,9 @@ func (f Floors) FloorLimit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Exclu
 // IsSet reports whether the admin gave any floor.
 func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 0 }
 
-// CountFrom helps an admin to choose a floor, the key number below which kgs never issues a key again. The admin
-// adds the number of keys that lost writes may have issued to the result. For example, if CountFrom returns
-// 50,000 and up to 2,000 keys were lost, the floor is 52,000. last is the key space's row with the longest keys.
+// CountFrom helps an admin to choose a floor, the key number below which kgs never issues a key again. The floor is
+// the result plus the number of keys that lost writes may have issued. For example, if CountFrom returns 50,000 and
+// up to 2,000 keys were lost, the floor is 52,000. last is the key space's row with the longest keys.
 //
 // The result is the sum of all generated keys, the longer keys that will be discarded when the key space grows,
 // and the excluded (banned) keys that kgs has yet to skip. It leaves out the keys that users chose for links and

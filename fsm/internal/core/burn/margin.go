@@ -14,7 +14,8 @@
 // 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the current
 // length, the burn continues among the keys of the next length, even if the key space gets those only later.
 //
-// As a fuller example, take a key space of a million keys that has issued 200,000. A recovery burns:
+// As an example of the margin after lost writes, take a key space of a million keys that has issued 200,000. A
+// recovery burns:
 //
 //   - 100,000 keys, a tenth of the key space, which the lost nodes may have issued without the survivor's
 //     knowledge. With blocked words, their leaders stepped over some keys, so this becomes 111,111.

@@ -13,7 +13,7 @@ import (
 // Unrevoked finds the issued, unrevoked voucher codes among the keys that an admin wants to exclude (ban). It
 // returns their indexes in op.Keys, so that the exclusion can leave those codes valid, or revoke them on request.
 //
-// It returns nil in two cases, in which the exclusion does not need the answer:
+// It returns nil for a key space without voucher codes, and in two cases in which the answer is not needed:
 //
 //   - The cluster is not yet upgraded to cmdset.SparedCodes, and so treats codes like any other key.
 //   - op.InUse is set: the admin is listing the keys in use, and such an exclusion skips all issued codes anyway.

@@ -18,8 +18,8 @@ type Watcher struct {
 	at    int    // offset in it
 }
 
-// Watch returns a Watcher that reads every change after the ID after, exactly once and in log order. With the
-// zero ID, the Watcher starts at the next change.
+// Watch returns a Watcher that reads every change that follows the given ID, exactly once and in log order. With
+// the zero ID, the Watcher starts at the next change.
 //
 // Watch returns ErrGone if this node lacks some of the requested changes. A node keeps only the latest
 // changes, and none from before it started or before its state was replaced.

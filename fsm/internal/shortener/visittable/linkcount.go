@@ -72,10 +72,9 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
 }
 
-// MayReach reports whether an encoded row of link_visits may have at least least visits in total. If it
-// returns false, the row certainly has fewer. MayReach decodes only the row's first field, which is the
-// total, and so rules out most links at almost no cost. If the row starts with another field, it returns
-// true.
+// MayReach reports whether an encoded row of link_visits may have a total of least visits or more. If it returns
+// false, the row certainly has fewer. MayReach decodes only the row's first field, which is the total, and so rules
+// out most links at almost no cost. If the row starts with another field, it returns true.
 func MayReach(row []byte, least uint64) bool {
 	const visitsField = 1
 	number, kind, n := protowire.ConsumeTag(row)

@@ -31,7 +31,7 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 	})
 }
 
-// setHash stores the slow hash of the password in body in *hash.
+// setHash takes the password from body, and sets *hash to its slow hash.
 //
 // If the request has an idempotency key, setHash also replaces idem.Fingerprint. The usual fingerprint is a fast hash
 // of the whole body, so anyone who can read the raft log could use it to try passwords quickly. The new fingerprint

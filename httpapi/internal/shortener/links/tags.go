@@ -102,8 +102,8 @@ func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkReques
 	return h.runBulk(ctx, c, req, edit.action)
 }
 
-// StoredTag returns the stored tag that a user means who renames or deletes the tag typed. That is typed itself if some
-// link has exactly this tag, and otherwise the normalized spelling of typed (see tagname.Clean).
+// StoredTag returns the tag to rename or delete, given what the user typed. That is typed itself if some link has
+// exactly this tag, and otherwise its normalized spelling (see tagname.Clean).
 //
 // A filter would match both spellings. But the list of tags shows them as two tags, so a rename or a deletion must
 // affect only one of them.

@@ -33,7 +33,7 @@ func ClientAt(address netip.Addr) Client {
 
 // maxClients bounds the number of clients that each rate limit remembers. Beyond that number, the clients that were
 // idle the longest are forgotten, and start again with a full budget. An attacker gains nothing by forcing that: it
-// takes so many addresses, and each of these addresses has a full budget anyway.
+// would need maxClients addresses, each of which has a full budget anyway.
 const maxClients = 65_536
 
 // Rate is a rate limit with one token bucket for each client. To bound its memory, it keeps the buckets in two maps,

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// BareKey removes from a key the characters that mail programs, chats and word processors attach to the end of a link.
-// For example, "abc)." becomes "abc". These characters are punctuation, brackets, quotes, slashes, spaces and invisible
+// BareKey removes from a key the characters that mail programs, chats and word processors attach to a link. For
+// example, "abc)." becomes "abc". These characters are punctuation, brackets, quotes, slashes, spaces and invisible
 // characters, even if they are escaped twice. BareKey also removes text that follows the link without a space; see
 // beginsText. It keeps a final "+", which requests the preview, and "_" and "-", which may belong to the key.
 func BareKey(key string) string {
