@@ -31,10 +31,10 @@ func (d *rpcDeadlines) add(deadline time.Time) {
 	}
 }
 
-// forLeader returns the deadline to send to the leader. Several callers share the RPC. If the leader may wait
-// for keys, it must give up early enough for its answer to reach the caller with the earliest deadline.
-// Otherwise that caller would get "outcome unknown" instead of a clear refusal. For example, if the callers
-// have 1 s and 5 s left, the leader gets 0.9 s.
+// forLeader returns the deadline to send to the leader with an RPC that several callers share. If the leader
+// may wait for keys, it must give up early enough for its answer to reach the caller with the earliest
+// deadline. Otherwise that caller would get "outcome unknown" instead of a clear refusal. For example, if two
+// callers have 1 s and 5 s left, the leader gets 0.9 s, which leaves 0.1 s for its answer to travel.
 func (d *rpcDeadlines) forLeader() time.Time {
 	if d.wait == issuer.NoWait {
 		return d.last

@@ -6,12 +6,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder that computes keys from their numbers, for one tier (key length) of a key
-// space. tierID is 0 for the first tier, and the tier's id otherwise. perm is the tier's mapping from numbers
+// encoder returns the encoder that computes keys from their numbers, for one tier of a key space. A tier is all
+// keys of one length. tierID is the tier's id, or 0 for the first tier. perm is the tier's mapping from numbers
 // to keys.
 //
-// The most recent encoder is cached, because creating one is slow, and every key request with an idempotency
-// key needs one: such a request does not get its keys from the buffer.
+// Creating an encoder is slow, so the most recent one is cached. That matters for key requests with an
+// idempotency key: they bypass the buffer of ready-made keys, so each of them needs an encoder.
 func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == tierID {

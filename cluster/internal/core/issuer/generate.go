@@ -15,9 +15,9 @@ type Demand struct {
 	Keyspace string
 	Count    uint64
 	// Unusable is the number of unused keys that must never be issued, because they contain a blocked word or
-	// an admin has banned them. It covers all keys of the key space's longest length, even those that are not
-	// generated yet. The state machine may report this number when it refuses a request for lack of keys.
-	// If it does not, Unusable is 0.
+	// an admin has excluded them. It counts only keys of the key space's longest length, including those that
+	// are not generated yet. The value comes from the state machine's refusal, and is 0 if the refusal does not
+	// report it.
 	Unusable uint64
 }
 
@@ -26,12 +26,13 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to the table unused_keys after a request found too few there. It is for requests that
-// take their keys straight from that table instead of from the leader's buffer, for example those with an
+// Generate adds keys to the table unused_keys after a request found too few there. It is for requests that take
+// their keys straight from that table instead of from the leader's buffer, for example those with an
 // idempotency key. The caller then retries the request, but other requests may take the new keys first.
 //
-// If the key space cannot provide enough new keys, not even longer ones, Generate moves the buffered keys
-// back to the table. If there would still be too few, it returns fsm.ErrKeyspaceExhausted instead.
+// If the key space is nearly used up and cannot grow to longer keys, the missing keys may be in the leader's
+// buffer. Generate then moves the buffered keys back to the table. If even those would not be enough, it leaves
+// them in the buffer, and returns fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.

@@ -157,16 +157,16 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient
 	}
 }
 
-// Holds helps to detect a client that wants to create a link under a key that it has guessed, instead of one
-// that was issued to it. The link must be refused if either of these results is true:
+// Holds checks a key under which a client wants to create a link. The client claims that the key was issued to
+// it, but may have guessed the key. The caller must refuse the link if either of these results is true:
 //
-//   - held means that the leader has reserved the key, but not handed it out.
-//   - blocked means that the key is a reserved word or contains a blocked word, so it is never issued.
+//   - held: the leader has leased the key (marked it as used in the log), but has not handed it out yet.
+//   - blocked: kgs never issues the key, because it contains a blocked word or is a route of the HTTP server.
 //
-// Holds can miss a key that was reserved a moment ago, so the caller must pass knownTo on to the state
-// machine. For example, log entry 51 has just reserved keys for the leader to hand out, but Holds knows only
-// the entries up to 50. For a key of entry 51, held is false and knownTo is 50. The state machine sees that
-// the key was reserved after entry 50, and refuses the link.
+// Holds can miss a key that was leased a moment ago. So it also returns knownTo, the log index of the last
+// lease that it knows of, which the caller must pass on to the state machine. For example, entry 51 has just
+// leased the key, but the buffer knows only the leases up to entry 50. Holds returns held = false and knownTo =
+// 50. The state machine sees that the key was leased after entry 50, and refuses the link.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	// An unknown key space or an invalid key is no error here, because the state machine refuses the link.

@@ -96,9 +96,10 @@ type termCount struct{ term, keys uint64 }
 
 // New returns a closed buffer; call Open before using it.
 //
-// The buffer's target, the number of keys that it tries to hold, follows demand between minKeys and maxKeys.
-// For example, with minKeys = 100 and initial = 1000, the target starts at 100. Whenever a request has to
-// wait for keys, the target rises to at least 1000.
+// The buffer's target is the number of keys that it tries to hold. The target starts at minKeys, and follows
+// demand up to maxKeys. Whenever a request has to wait for keys, the target rises to at least initial. For
+// example, with minKeys = 100 and initial = 1000, the first request that waits raises it from 100 to 1000 or
+// more.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
 	// smallest key space, with half a million keys, allows a buffer of 5,000.
@@ -121,10 +122,9 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 // Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. A
 // buffer is replaced after its key space got longer keys or was restored from a backup.
 //
-// b.known is the last log entry that reserved keys for the buffer. The state machine refuses to create a link
-// under a key that a later entry reserved for the buffer, because the client must have guessed that key. If b
-// started without b.known, the state machine would also refuse the keys that the old buffer handed out in the
-// same term.
+// b.known is the last log entry that reserved keys for the buffer. Keys from later entries cannot have been
+// handed out yet, so the state machine refuses a link under such a key as guessed. If b.known were lost, every
+// key that the old buffer handed out in this term would look guessed too.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return

@@ -15,13 +15,13 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // would look guessed.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease tells the buffer that the log entry at the given index has reserved (leased) keys. Call it
-// before handing out any of these keys. Otherwise a client that uses its key as the name of a new link would
-// be refused, as if it had guessed the key.
+// RecordLease tells the buffer that the log entry at the given index has reserved (leased) keys. Call it before
+// handing out any of these keys. Otherwise a client that uses its key as the name of a new link would be
+// refused, as if it had guessed the key.
 //
-// The argument incoming lists the keys, by number, that the caller is about to put into the buffer with Add.
-// Add takes time, and the list lets Holds report meanwhile that no client has these keys. The buffer keeps
-// the slice and modifies it.
+// incoming lists the numbers of the keys that the caller is about to put into the buffer with Add. Add takes
+// time, and meanwhile a client could guess one of these keys. With the list, Holds knows that such a key was
+// not handed out. The buffer keeps the slice and modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,9 +61,9 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 // that presents such a key has guessed it. The client must not use the key as a link's name, because the key
 // could later be issued to somebody else.
 //
-// The leader reserves keys through log entries, and knownTo is the index of the latest such entry that the
-// buffer has been told about in this term, or 0 if there is none. For a key that a later entry reserved, held
-// is false although no client got the key from the buffer.
+// Holds does not know keys that a log entry reserved only a moment ago. knownTo is the index of the last
+// reserving entry that it does know, or 0 if there is none in this term. For example, if knownTo is 50 and
+// entry 51 reserved the key, held is false, although no client got the key from the buffer.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -207,11 +207,13 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 	// Estimate the number of unreported keys in two ways. Neither estimate is ever too low, so use the smaller.
 	//
-	// sinceReport compares the counts of keys handed out in this term. If the leader counts 500 and the state
-	// machine 400, it is 100. It is too high if the state machine began counting in the middle of the term.
+	// sinceReport compares how many keys were handed out in this term. If the leader has counted 500 and the
+	// state machine 400, then 100 are unreported. This estimate is too high if the state machine began counting
+	// in the middle of the term.
 	//
-	// gone compares the counts of keys in the leader's buffer. If the state machine counts 900 and the leader
-	// 800, it is 100. It is too high while newly reserved keys are still on their way into the buffer.
+	// gone compares how many keys are in the leader's buffer. If the state machine counts 900 but the buffer
+	// has only 800, then 100 are unreported. This estimate is too high while newly reserved keys are still on
+	// their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)

@@ -24,17 +24,17 @@ const (
 // once it has asked the leader how far the log is committed, and has applied the log that far. Create a
 // Progress with NewProgress.
 //
-// A node that has just started may lack writes that it acknowledged before the restart. Its state on disk is
-// only as new as the last flush. The node applies the later log entries that it knows to be committed (package
-// datadir), but only a leader can tell it about the rest. So until the node has caught up:
+// A node that has just started may lack writes that it acknowledged before the restart, because its state on
+// disk is only as new as the last flush. At startup it replays the log entries that it knows to be committed
+// (package datadir), but only a leader can tell it about the rest. So until the node has caught up:
 //
-//   - It does not report itself as ready.
-//   - Reads from its own state wait, but only until startTimeout after the start (see AwaitStart). So do the
-//     checks of their access tokens.
-//   - Token checks for writes, and all token checks on a new node, wait until the request's deadline.
-//   - It believes a peer that claims to have joined the cluster later than the node's own records show,
-//     because the node may have missed that log entry (package identity).
-//   - It does not check its own row in the table of nodes (package membership).
+//   - The node does not report itself as ready.
+//   - Local reads wait, and so do the checks of their access tokens. This wait ends at the latest when the node
+//     has run for startTimeout (see AwaitStart).
+//   - Token checks for writes wait until the request's deadline. On a new node, all token checks do.
+//   - If a peer claims to have joined the cluster later than the node's own records show, the node believes
+//     the peer, because it may have missed that log entry (package identity).
+//   - The node does not check its own row in the table of nodes (package membership).
 type Progress struct {
 	caughtUp     atomic.Bool
 	everCaughtUp atomic.Bool

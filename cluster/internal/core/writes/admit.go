@@ -59,11 +59,12 @@ func (l *Leader) hasInvalidToken(cmd *pb.Command) bool {
 	return isInvalid(cmd.Token, l.Machine, l.Now)
 }
 
-// CheckTokens is the check of admit for keys from the buffer, which need no command. It returns
-// failure.ErrRevoked unless the tokens with these ids are valid. An id of "" stands for no token.
+// CheckTokens returns failure.ErrRevoked unless the access tokens with these ids are valid. An id of "" stands
+// for no token. Use it before handing out keys from the leader's buffer: such a request has no command, so it
+// does not pass through admit, which checks the token of each command.
 //
-// A leader has applied every revocation that it or an earlier leader has acknowledged, so the check needs no
-// round trip. Only a leader that has not yet noticed its successor can miss a revocation.
+// The check needs no round trip, because a leader has applied every revocation that it or an earlier leader has
+// acknowledged. Only a deposed leader that still believes it leads can miss a revocation.
 func (l *Leader) CheckTokens(ids ...string) error {
 	// Another node may not know a new token yet, and must not call it revoked.
 	if _, err := l.Leadership.Leading(); err != nil {

@@ -11,16 +11,16 @@ import (
 // its latest commit index into each append (AppendEntries request).
 //
 // For example, append A reaches the follower at 12:00. After the follower has answered, the leader reads its
-// commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has
-// applied entry 42, it knows that it has everything that was committed by 12:00.
+// commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has applied
+// entry 42, it knows that it has everything that was committed by 12:00.
 //
-// When this reasoning could be wrong, the leader marks B as "partial", and the follower concludes nothing
-// from B. (Nor does a partial append count as A in the example.) There are two such cases:
+// When this reasoning could be wrong, the leader marks B as "partial". The follower leaves a partial append out
+// of the reasoning, both as A and as B. The leader marks B in two cases:
 //
 //   - More entries may be committed than B says.
-//   - A may still be on its way, so the index in B may have been read before A arrives. The leader assumes so
-//     while it awaits the answer to an append that is not partial, and after a timeout, until the follower
-//     answers again.
+//   - A may still be on its way. The leader could then read the index for B before A arrives, and the follower
+//     would take the index for newer than it is. An append counts as on its way until the follower answers it.
+//     After a timeout, it counts as on its way until the follower answers again.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -63,13 +63,14 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has confirmed this node as leader recently enough for the
-// peer to trust the commit index in the next append (AppendEntries request). If not, the caller must mark
-// that append as "partial", which warns the peer that the index may be too low.
+// followedSinceUnmarked reports whether a majority has confirmed this node as leader since the peer answered
+// its last unmarked append. An append (AppendEntries request) is unmarked unless it is marked as "partial",
+// which warns the peer that the commit index may be too low. If the result is false, the caller must mark the
+// next append.
 //
-// For example, the peer answered the last append without that mark at 12:00. It will assume that the next
-// commit index covers everything committed when that append arrived. If no majority has confirmed this node
-// since 12:00, a newer leader may have committed more, and the peer would think its state fresher than it is.
+// For example, the last unmarked append reached the peer at 12:00. The peer will assume that the next commit
+// index covers everything that was committed by 12:00. But if no majority has confirmed this node since then, a
+// newer leader may have committed more, and the peer would think its state fresher than it is.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

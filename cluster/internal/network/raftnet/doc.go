@@ -62,11 +62,11 @@ package raftnet
 //   - A follower does not check an append's previous entry if PrevLogEntry is 0. The transport sets the field
 //     to 0 when a snapshot has replaced that entry, so that raft accepts the append (truncate.go). Test:
 //     TestRaftComparesNoPreviousEntryAtIndexZero.
-//   - When a follower's entry has another term than the leader's, raft forgets that entry and all later ones.
-//     kgs uses this after installing a snapshot: it deletes the whole log, but raft still believes that it
-//     has the entries. So when raft reads the first entry after the snapshot, kgs returns a made-up entry of
-//     term 0, and raft forgets the deleted entries (truncate.go). Test:
-//     TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
+//   - If a follower's entry has another term than the leader's, raft forgets that entry and all later ones.
+//     kgs uses this to tell raft that the log was deleted for a snapshot. For example, the log ended at entry
+//     120, and the snapshot ends at 100. When the leader sends entry 101, raft reads its own entry 101 to
+//     compare the terms. kgs returns a made-up entry of term 0, which never matches, so raft forgets entries
+//     101 to 120 (truncate.go). Test: TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
 //   - When raft takes a snapshot, it calls FSMSnapshot.Release last. The transport waits for that call before
 //     it installs a snapshot from the leader, so that the two never overlap (exclusive.go). Test:
 //     TestRaftReleasesASnapshotLast.

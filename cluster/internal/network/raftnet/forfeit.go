@@ -14,14 +14,14 @@ import (
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 
-// A candidate that gives up an election asks no other node for a vote, but raft may still count the
-// candidate's own vote. That one vote could only win if the election began with a single voter in the member
-// list. This case is safe too, whichever node is the single voter:
+// A candidate that gives up an election asks no other node for a vote, but raft may still count the candidate's
+// own vote. One vote is a majority only if the member list had a single voter when the election began. That
+// case is safe too:
 //
-//   - If it is the candidate, the win is legitimate. The list cannot have changed, because no other node can
-//     lead and send a new list.
-//   - If it is another node, the candidate gets no vote at all. The candidate is then a non-voter, which
-//     campaigns only because a leadership transfer (TimeoutNow) reached it late. A non-voter does not vote for
+//   - If the single voter is the candidate, the win is legitimate. The list cannot have changed, because no
+//     other node can lead and send a new list.
+//   - If the single voter is another node, the candidate is a non-voter, which campaigns only because a
+//     leadership transfer (TimeoutNow) reached it late. It gets no vote at all: a non-voter does not vote for
 //     itself, and the transport sends no vote or pre-vote requests for it.
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so

@@ -54,14 +54,15 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 	return raft.EncodeConfiguration(members)
 }
 
-// HideSoleVote wraps raft's log so that a new node cannot elect itself by mistake. If the node reuses the id
-// of an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows
-// raft such a list with this node as a non-voter. The stored entries do not change.
+// HideSoleVote wraps raft's log so that a new node cannot elect itself by mistake. If the node reuses the id of
+// an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows raft
+// such a list with this node as a non-voter. The stored entries do not change.
 //
-// Raft adopts a member list that it reads from the log only while it starts. Call the returned function,
-// started, afterwards, so that the lists that raft later reads and sends to followers are unchanged. Until that
-// call, the wrapper changes the lists that raft reads, unless [Electorate.Supports] lets this node vote for
-// itself. For that check, pass the position at which the node's log or snapshot ends as last.
+// last is the position at which the node's log or snapshot ends. If [Electorate.Supports] lets a node with that
+// position vote for itself, the vote is really this node's, and raft reads the lists unchanged.
+//
+// Call the returned function, started, once raft has started. From then on raft reads lists from the log only
+// to send them to followers, which must get them unchanged.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))

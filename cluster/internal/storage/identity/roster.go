@@ -169,15 +169,15 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns the index and term of the last log entry that changed data that matters to clients, for
-// example by creating a short link. It returns two such entries: the last that this node has stored, and the
-// last that it has applied.
+// Changed returns two positions (index and term) of log entries that changed data that matters to clients, for
+// example by creating a short link. stored is the last such entry in this node's log, and applied is the last
+// one that this node has applied.
 //
 // The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a
 // peer on the other side has applied more than the node itself has stored.
 //
-// After a read error, Changed returns the highest possible value (UnknownChange) and zero, so that neither
-// this node nor its peer seems to be behind.
+// After a read error, stored is the highest possible value (UnknownChange), so this node never seems to be
+// behind its peer. applied is zero, so the peer never seems to be behind this node.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
