@@ -321,37 +321,45 @@ func TestP1_ARetryGetsNoKeysFromBeforeASuspension(t *testing.T) {
 func TestP1_ARetryGetsNoLinkWithAKeyFromBeforeASuspension(t *testing.T) {
 	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
 		w := newClusterOfToday(t, "c")
-		// A front end has no key yet, and does not know the key space of a domain.
-		atFrontEnd := func(space string) *pb.Command {
-			return idempotent(cmd(&pb.CreateLink{Link: &pb.Link{}}), "link in "+space)
+		// create returns a function that retries the creation.
+		create := func(request *pb.Command) func() pb.Code {
+			stored := w.both(request)
+			check.Equal(t, stored.Code, pb.Code_OK)
+			stored.Replayed = true
+
+			// A front end has no key yet, and does not know the key space of a domain.
+			retry := cmd(&pb.CreateLink{Alias: request.GetCreateLink().Alias})
+			return func() pb.Code { return check.Must(w.m.CheckReplay(retry, stored)).Code }
 		}
-		create := func(space string) *pb.Command {
+		generated := func(space string) *pb.Command {
 			w.both(generate(space, 100))
 			grant := w.both(lease(space, 1)).Grants[0]
-			c := w.generated(space, grant.Lease, grant.From)
-			c.Idempotency = atFrontEnd(space).Idempotency
-			return c
+			return w.generated(space, grant.Lease, grant.From)
 		}
 		w.both(createKeyspace(&pb.Keyspace{Name: "large", Alphabet: "0123456789", Length: 12}))
-		stored := w.both(create(digits)).Key
-		large := w.both(create("large")).Key
-		named := func() *pb.Command { return idempotent(alias(w.key(digits, 500)), "alias") }
-		check.Equal(t, w.both(named()).Code, pb.Code_OK)
+		small, large, named := create(generated(digits)), create(generated("large")), create(alias(w.key(digits, 500)))
+		check.Equal(t, small(), pb.Code_OK)
 
 		strike(w)
-		answers := check.Must(w.m.Answered([]*pb.Command{atFrontEnd(digits), atFrontEnd("large")}, w.now))
-		check.Equal(t, answers[0], nil)
-		check.Equal(t, answers[1].GetKey(), large)
-
-		w.resume(digits, stored)
-		fresh := w.both(create(digits))
-		check.Equal(t, fresh.Code, pb.Code_OK)
-		check.NotEqual(t, fresh.Key, stored)
-		check.Equal(t, w.both(create(digits)).Key, fresh.Key)
-
-		check.Equal(t, w.both(create("large")).Key, large)
-		check.Equal(t, w.both(named()).Replayed, true)
+		w.resume(digits)
+		check.Equal(t, small(), pb.Code_NOT_RETURNABLE)
+		check.Equal(t, large(), pb.Code_OK)
+		check.Equal(t, named(), pb.Code_OK)
+		check.Equal(t, create(generated(digits))(), pb.Code_OK)
 	})
+}
+
+// The loser of a split brain reports its exclusions, but not these margins.
+func TestP1_AKeyInUseInAMarginIsExcluded(t *testing.T) {
+	w := newClusterOfToday(t, "c")
+	known := w.issueSome(digits, 5)
+	w.both(recovery())
+	w.resume(digits, append(known, w.key(digits, 90_000))...)
+	check.Equal(t, w.count(store.ExcludedKeys), 1)
+
+	w.both(createKeyspace(tickets))
+	w.resume(tickets.Name, w.key(tickets.Name, 0))
+	check.Equal(t, w.count(store.ExcludedKeys), 2)
 }
 
 // A third history has issued the keys, and the loser knows them only from the admin's list.
@@ -371,9 +379,11 @@ func TestP1_ARetryGetsNoKeysThatTheLoserHasExcluded(t *testing.T) {
 	exclude(false, stored[0])
 	exclude(true, stored[0])
 	exclude(true, w.key(digits, 50))
+	w.restoreWith(w.backup(), Floors{}) // an ordinary restore burns the lease, and keeps its answer
 	check.DeepEqual(t, w.keysOf(digits, take()), stored)
 
 	exclude(true, stored[1])
+	w.both(generate(digits, 100))
 	fresh := take()
 	check.Equal(t, fresh.Replayed, false)
 	check.Equal(t, slices.Contains(w.keysOf(digits, fresh), stored[1]), false)

@@ -87,7 +87,7 @@ func New(db *store.DB) (*Machine, error) { return newMachine(db, newChangeLog())
 func newMachine(db *store.DB, changes *changelog.Log) (*Machine, error) {
 	m := &Machine{db: db, changes: changes}
 	m.keys = keytable.New(&m.tx)
-	m.dedup = dedup.New(&m.tx, m.keys)
+	m.dedup = dedup.New(&m.tx, m.keys.BeganSmall)
 	m.domains = domains.New(&m.tx, m.keys.RefuseUnlessLinkable)
 	m.certificates = certificates.New(&m.tx)
 	m.tokens = tokens.New(&m.tx, m.domains.Need)

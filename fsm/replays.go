@@ -1,12 +1,11 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
-	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -22,32 +21,31 @@ func ReplaysKeys(result *pb.Result) bool {
 // result no longer belong to the client:
 //
 //   - Some of the keys were returned after the first attempt.
-//   - After a split brain, the losing cluster reported that it may have issued one of the keys too. This also
-//     applies to the generated key of a link.
+//   - After a split brain, the losing cluster reported that it may have issued one of the keys too.
+//   - The result is a new link, and another caller may have its generated key (see checkLinkReplay).
 //   - The keys are voucher codes, and all of them were revoked.
 //
 // Before the call, this node must have applied everything that was committed before the retry arrived.
 //
-// In the first two cases, the refusal has the error code NOT_RETURNABLE, which here means [ErrKeysReturned].
+// In the first three cases, the refusal has the error code NOT_RETURNABLE, which here means [ErrKeysReturned].
 // That is unambiguous, because commands that issue keys get this code for no other reason. A new error code
 // would not work: a node of an older release that forwarded the request would report an internal error, and
 // its clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
-	if !result.GetReplayed() {
-		return result, nil
+	if result.GetReplayed() && cmd.GetCreateLink() != nil {
+		return m.checkLinkReplay(cmd.GetCreateLink(), result)
 	}
-	name, hasKeys := dedup.IssuedFrom(cmd, result, m.keys.Published())
-	if !hasKeys {
+	if !ReplaysKeys(result) {
 		return result, nil
 	}
 
-	tiers, err := m.publishedTiers(name)
+	tiers, err := m.publishedTiers(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace()))
 	if err != nil {
 		return nil, err
 	}
 
 	// The caller may never have received the first answer. Then only the other side has issued these keys so far.
-	isReported, err := keytable.WasReported(m.db, tiers, grantsOf(result, tiers))
+	isReported, err := keytable.WasReported(m.db, tiers, result.Grants)
 	if err != nil {
 		return nil, err
 	}
@@ -55,9 +53,6 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 		return refuseReplay(result, pb.Code_NOT_RETURNABLE, "the other side of a split brain has issued keys of the first answer"), nil
 	}
 
-	if cmd.GetCreateLink() != nil {
-		return result, nil
-	}
 	if cmd.GetTakeCodes() != nil {
 		revoked, err := codes.NewReader(m.db, tiers).IsAllRevoked(result.Take)
 		if !revoked {
@@ -73,24 +68,50 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 	return refuseReplay(result, pb.Code_NOT_RETURNABLE, ErrKeysReturned.Error()), nil
 }
 
-// ReplayError returns the error of a command that issues keys, as its caller should see it. See [Machine.CheckReplay].
-func ReplayError(err error) error {
+// checkLinkReplay refuses to repeat the generated key of a link if the loser of a split brain has reported that
+// key, or if the key is in doubt (see [dedup.InDoubt]). A retried request for keys gets other keys then. But the
+// link exists, so a new key would silently give a repeated import a second link for each row.
+func (m *Machine) checkLinkReplay(op *pb.CreateLink, result *pb.Result) (*pb.Result, error) {
+	if op.Alias != "" || op.TakenKey != "" || result.Found {
+		return result, nil
+	}
+
+	// The command may not name its key space, because only the leader fills in that of a domain.
+	spaces := m.keys.Published()
+	_, key := schema.SplitID(result.Key)
+	name, position, ok := spaces.OfLink(key)
+	if !ok {
+		return result, nil
+	}
+
+	isShared, err := keytable.WasReported(m.db, spaces.Tiers[name], []*pb.Grant{position})
+	if err == nil && !isShared && spaces.BeganSmall(name) {
+		var state *pb.ClusterState
+		state, err = m.State()
+		isShared = dedup.InDoubt(state, result.Index)
+	}
+	if err != nil || !isShared {
+		return result, err
+	}
+	return refuseReplay(result, pb.Code_NOT_RETURNABLE, "another caller may have the key of the first answer"), nil
+}
+
+// LinkReplayError returns the error of a CreateLink as its caller should see it. See [Machine.CheckReplay].
+func LinkReplayError(err error) error {
 	if errors.Is(err, ErrNotReturnable) {
-		return fmt.Errorf("%w, or issued by the other side of a split brain: other callers can have them; use a new idempotency key", ErrKeysReturned)
+		return linkInDoubtError{}
 	}
 	return err
 }
 
-// grantsOf returns the positions that a result has issued from the tiers of a key space.
-func grantsOf(result *pb.Result, tiers []spacerow.Tier) []*pb.Grant {
-	if result.Link == nil {
-		return result.Grants
-	}
+// linkInDoubtError is [ErrKeysReturned] with a text that fits a link.
+type linkInDoubtError struct{}
 
-	_, key := schema.SplitID(result.Key)
-	tier, _ := spacerow.Locate(tiers, key)
-	pos, _ := tier.Perm.Position(key)
-	return []*pb.Grant{{Space: tier.ID, From: pos, Count: 1}}
+func (linkInDoubtError) Unwrap() error { return ErrKeysReturned }
+
+func (linkInDoubtError) Error() string {
+	return "an earlier attempt has created this link, but lost writes may have given its key to another caller too; " +
+		"if you never received the link, create another with a new idempotency key"
 }
 
 // refuseReplay returns the refusal that replaces a stored result. It needs the log index: a front

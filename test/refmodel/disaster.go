@@ -2,7 +2,6 @@ package refmodel
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -87,7 +86,7 @@ func lowestFree(count, mark uint64, tiers ...*Space) (free []uint64) {
 	return free
 }
 
-// isUsedForGood reports whether a key can never become free again.
+// isUsedForGood reports whether a key can never become free again, even at the winner of a split brain.
 func (m *Model) isUsedForGood(s *Space, key string) bool {
 	pos, _ := s.Perm.Position(key)
 	used := s.Used(pos)
@@ -97,7 +96,9 @@ func (m *Model) isUsedForGood(s *Space, key string) bool {
 
 	recoveries := m.State.Recoveries
 	isFinal := s.Row.Redeemable || len(recoveries) > 0 && used.Index < recoveries[len(recoveries)-1].Index
-	return used.Purpose == pb.Purpose_BLOCKED || used.Purpose == pb.Purpose_LEASE && isFinal
+	isOfRecovery := slices.ContainsFunc(recoveries, func(r *pb.Recovery) bool { return r.Index == used.Index })
+	isUnreported := used.Lease == 0 && (isOfRecovery || used.Time == s.Row.CreatedAt)
+	return used.Purpose == pb.Purpose_BLOCKED && !isUnreported || used.Purpose == pb.Purpose_LEASE && isFinal
 }
 
 // isInDoubt reports whether a stored result answers c with keys of a key space that began small, from before the
@@ -109,14 +110,6 @@ func (m *Model) isInDoubt(stored *pb.Result, c *pb.Command) bool {
 		return false
 	}
 
-	if op := c.GetCreateLink(); op != nil {
-		isGenerated := stored.Link != nil && !stored.Found && op.Alias == "" && op.TakenKey == ""
-		key := stored.Key[strings.LastIndex(stored.Key, "/")+1:]
-		return isGenerated && slices.ContainsFunc(m.Spaces, func(s *Space) bool {
-			_, ok := s.Perm.Position(key)
-			return ok && s.hasLinks() && m.beganSmall(s.Row.Name)
-		})
-	}
 	asksForKeys := c.GetLease() != nil || c.GetTakeCodes() != nil
 	return asksForKeys && len(stored.Grants) > 0 && m.beganSmall(c.GetLease().GetKeyspace()+c.GetTakeCodes().GetKeyspace())
 }
@@ -134,7 +127,7 @@ func (m *Model) noteOverlap(s *Space, key string) {
 	}
 
 	isExcluded, _ := m.exclusion(s, pos)
-	if used := s.Used(pos); used != nil && used.Purpose == pb.Purpose_LEASE && !isExcluded {
+	if used := s.Used(pos); used.GetLease() != 0 && !isExcluded {
 		m.State.OverlapReportedAt = m.index
 	}
 }

@@ -14,7 +14,7 @@ import (
 // Answered looks up which commands are retries, without changing the state. For each command, it returns the
 // stored answer that Apply would repeat at the time now (Unix milliseconds), or nil if there is none. It
 // looks up a command by its idempotency key, or by its request id if it has no idempotency key.
-func Answered(db *store.DB, commands []*pb.Command, now int64, spaces Keyspaces) ([]*pb.Result, error) {
+func Answered(db *store.DB, commands []*pb.Command, now int64, isSmall IsSmall) ([]*pb.Result, error) {
 	// An import asks once per row, nearly always in vain, and one lookup costs much less than a
 	// view.
 	if len(commands) == 1 && commands[0].Idempotency != nil && commands[0].GetChangeCode() == nil {
@@ -47,7 +47,7 @@ func Answered(db *store.DB, commands []*pb.Command, now int64, spaces Keyspaces)
 			}
 			record := &pb.IdempotencyRecord{}
 			err = schema.ReadRow(rows, store.Idempotency, []byte(key.Key), record)
-			if err == nil && record.ExpiresAt != 0 && !isStale(cmd, record, state, now, spaces) {
+			if err == nil && record.ExpiresAt != 0 && !isStale(cmd, record, state, now, isSmall) {
 				results[i], err = recordedAnswer(cmd, record)
 			}
 		} else if id := cmd.Request; id != nil {

@@ -22,8 +22,8 @@ import (
 
 // Filter stands between the log and the commands' effects. It belongs to the applying goroutine.
 type Filter struct {
-	tx     *txn.Txn
-	spaces Keyspaces
+	tx      *txn.Txn
+	isSmall IsSmall
 
 	sessions      map[uint64]*session
 	dirtySessions []*session
@@ -35,7 +35,7 @@ type Filter struct {
 }
 
 // New returns a Filter. Call Load before using it.
-func New(tx *txn.Txn, spaces Keyspaces) *Filter { return &Filter{tx: tx, spaces: spaces} }
+func New(tx *txn.Txn, isSmall IsSmall) *Filter { return &Filter{tx: tx, isSmall: isSmall} }
 
 // Apply returns execute(cmd). If cmd is a retry, it returns the original answer instead, and
 // does not call execute.

@@ -1,60 +1,41 @@
 package dedup
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
-	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Keyspaces answers the questions of this package about key spaces.
-type Keyspaces interface {
-	// BeganSmall reports whether a key space began so small that a disaster suspends it (package disaster).
-	BeganSmall(name string) bool
-	// OfLink returns the name of the key space that has generated the key of a link.
-	OfLink(key string) (name string, ok bool)
-}
+// IsSmall reports whether a key space began so small that a disaster suspends it (package disaster).
+type IsSmall func(keyspace string) bool
 
-// hasKeysInDoubt reports whether a stored answer contains keys that another caller may have received too. A
-// retry of cmd must not get such an answer. Keys are in doubt if their key space began small, and the answer
-// was stored before one of two events: the latest disaster (a recovery or restore that may have lost log
-// entries), or a split brain's report of overlapping keys (ClusterState.OverlapReportedAt).
+// InDoubt reports whether another caller may have received the keys of an answer too, if they belong to a small
+// key space. index is the answer's log index. Keys are in doubt if the answer was stored before one of two events:
+// the latest disaster (a recovery or restore that may have lost log entries), or a split brain's report of
+// overlapping keys (ClusterState.OverlapReportedAt).
 //
 // For example, n1 stores the answer for Ann, who never receives it. n3 lacks that entry, is recovered, and
 // gives the same keys to Bob. Then n3 is lost, and n1 is recovered. The admin's list of issued keys has these
-// keys, but does not say that they are Bob's. So Ann's retry must get other keys.
-func hasKeysInDoubt(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, spaces Keyspaces) bool {
+// keys, but does not say that they are Bob's. So Ann's retry must not get them.
+func InDoubt(state *pb.ClusterState, index uint64) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {
 		certainFrom = max(certainFrom, state.Recoveries[n-1].Index)
 	}
-	if cmdset.Of(state) < cmdset.Disasters || certainFrom == 0 {
+	return cmdset.Of(state) >= cmdset.Disasters && index < certainFrom
+}
+
+// hasKeysInDoubt reports whether cmd takes keys of a small key space, and those of its record are [InDoubt]. The
+// retry then takes other keys.
+func hasKeysInDoubt(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, isSmall IsSmall) bool {
+	takesKeys := cmd.GetLease() != nil || cmd.GetTakeCodes() != nil
+	if !takesKeys || !isSmall(cmp.Or(cmd.GetLease().GetKeyspace(), cmd.GetTakeCodes().GetKeyspace())) {
 		return false
 	}
 
 	result := &pb.Result{}
-	if proto.Unmarshal(record.Result, result) != nil || result.Index >= certainFrom {
-		return false
-	}
-	name, ok := IssuedFrom(cmd, result, spaces)
-	return ok && spaces.BeganSmall(name)
-}
-
-// IssuedFrom returns the name of the key space whose keys a result has issued: as keys, as voucher codes, or as
-// the generated key of a new link. ok is false for any other result.
-func IssuedFrom(cmd *pb.Command, result *pb.Result, spaces Keyspaces) (name string, ok bool) {
-	switch op := cmd.Op.(type) {
-	case *pb.Command_Lease:
-		return op.Lease.GetKeyspace(), len(result.Grants) > 0
-	case *pb.Command_TakeCodes:
-		return op.TakeCodes.GetKeyspace(), len(result.Grants) > 0
-	case *pb.Command_CreateLink:
-		// The command may not name its key space, because only the leader fills in that of a domain.
-		if isCreation(cmd, result) && op.CreateLink.Alias == "" && op.CreateLink.TakenKey == "" {
-			_, key := schema.SplitID(result.Key)
-			return spaces.OfLink(key)
-		}
-	}
-	return "", false
+	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && InDoubt(state, result.Index)
 }

@@ -48,7 +48,7 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	record := &f.record
 	record.Reset()
 	found := f.tx.Get(store.Idempotency, rowKey, record)
-	if found && isStale(cmd, record, f.tx.State, f.tx.Time, f.spaces) { // but not swept yet
+	if found && isStale(cmd, record, f.tx.State, f.tx.Time, f.isSmall) { // but not swept yet
 		f.forgetRecord(schema.TimeKey(record.ExpiresAt, rowKey))
 		found = false
 	}
@@ -125,8 +125,8 @@ func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb
 }
 
 // isStale reports whether a record no longer answers cmd, which the leader has received at a time.
-func isStale(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, now int64, spaces Keyspaces) bool {
-	return isExpired(record, state, now) || hasKeysInDoubt(cmd, record, state, spaces)
+func isStale(cmd *pb.Command, record *pb.IdempotencyRecord, state *pb.ClusterState, now int64, isSmall IsSmall) bool {
+	return isExpired(record, state, now) || hasKeysInDoubt(cmd, record, state, isSmall)
 }
 
 // isExpired reports whether a record no longer answers a request that the leader has received

@@ -91,7 +91,7 @@ var fixes = []bug{
 	{
 		name:    "expired-answer",
 		words:   "an idempotency key answers after its time, with keys that are somebody else's by now",
-		edits:   []edit{{"fsm/internal/dedup/idempotency.go", "	if found && isStale(cmd, record, f.tx.State, f.tx.Time, f.spaces) {", "	if found && false {"}},
+		edits:   []edit{{"fsm/internal/dedup/idempotency.go", "	if found && isStale(cmd, record, f.tx.State, f.tx.Time, f.isSmall) {", "	if found && false {"}},
 		pkg:     "./fsm",
 		run:     "TestExpiredIdempotencyKeyIsForgotten",
 		profile: "long lives",

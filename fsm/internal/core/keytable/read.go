@@ -97,6 +97,17 @@ func (s *Spaces) OfAlias(alias string) (names []string) {
 	return names
 }
 
+// OfLink returns the name of the key space that can generate this key for a link, and the key's position.
+func (s *Spaces) OfLink(key string) (name string, position *pb.Grant, ok bool) {
+	for _, i := range s.index.Candidates(key) {
+		row := s.formats[i]
+		if pos, ok := s.byID[row.Id].Perm.Position(key); ok && spacerow.HasLinks(row) {
+			return row.Name, &pb.Grant{Space: row.Id, From: pos, Count: 1}, true
+		}
+	}
+	return "", nil, false
+}
+
 // Blocklist returns the blocklist of the key space that has this permutation.
 func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]

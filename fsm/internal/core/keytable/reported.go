@@ -65,8 +65,8 @@ func (t *Tables) noteOverlap(tiers []*tier, excluded []keyPlace) {
 			return false
 		}
 		tr := tiers[place.nth]
-		used := tr.usedAt(place.pos)
-		return used != nil && used.Purpose == pb.Purpose_LEASE && tr.exclusionAt(place.pos) == schema.NotExcluded
+		used := tr.usedAt(place.pos) // keeps the id of its lease if a restore has burned it
+		return used.GetLease() != 0 && tr.exclusionAt(place.pos) == schema.NotExcluded
 	}
 	if disaster.IsSmall(tiers[0].row) && slices.ContainsFunc(excluded, isOverlap) {
 		t.tx.State.OverlapReportedAt = t.tx.Index

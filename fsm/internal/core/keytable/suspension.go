@@ -2,13 +2,13 @@ package keytable
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/disaster"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -64,33 +64,11 @@ func (s *Spaces) BeganSmall(name string) bool {
 	return tiers != nil && tiers[0].Perm.Size() < disaster.LargeKeyspace
 }
 
-// OfLink returns the name of the key space that has generated the key of a link.
-func (t *Tables) OfLink(key string) (name string, ok bool) {
-	for _, i := range t.index.Candidates(key) {
-		if tr := t.all[i]; generates(tr.row, tr.perm, key) {
-			return tr.row.Name, true
-		}
-	}
-	return "", false
-}
-
-// OfLink is [Tables.OfLink] for other goroutines.
-func (s *Spaces) OfLink(key string) (name string, ok bool) {
-	for _, i := range s.index.Candidates(key) {
-		if row := s.formats[i]; generates(row, s.byID[row.Id].Perm, key) {
-			return row.Name, true
-		}
-	}
-	return "", false
-}
-
-// generates reports whether a tier can generate a key for a link.
-func generates(row *pb.Keyspace, perm *keyspace.Permutation, key string) bool {
-	_, ok := perm.Position(key)
-	return ok && spacerow.HasLinks(row)
-}
-
-// staysUsed reports whether a position is used, and can never become unused again.
+// staysUsed reports whether a position is used, and can never become unused again. A key in use at such a position
+// needs no row in excluded_keys.
+//
+// A margin (positions burned as a precaution) of a recovery or of a new tier is an exception. If this cluster loses
+// a split brain, it does not report those margins to the winner, but it does report its exclusions.
 func (tr *tier) staysUsed(pos uint64) bool {
 	// Only aliases are used above the high-water mark, and findExclusion handles those.
 	if pos >= tr.row.HighWaterMark {
@@ -102,7 +80,11 @@ func (tr *tier) staysUsed(pos uint64) bool {
 		return false
 	case row.Purpose == pb.Purpose_LEASE:
 		return tr.row.Redeemable || row.Index < lostlog.LastRecovery(tr.tx.State)
+	case row.Purpose != schema.PurposeBurned:
+		return false
 	default:
-		return row.Purpose == schema.PurposeBurned
+		isOfRecovery := slices.ContainsFunc(tr.tx.State.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
+		isMargin := row.Lease == 0 && (isOfRecovery || row.Time == tr.row.CreatedAt)
+		return !isMargin
 	}
 }
