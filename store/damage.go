@@ -177,8 +177,9 @@ func checkTable(fsys vfs.FS, dir, name string) (err error) {
 }
 
 // Rewrite replaces the state's files by new ones with the same rows and log position. The guarantees
-// and conditions of Restore apply. To get past damage, open the DB with Options.RowsOnly. If the rows
-// themselves are damaged, the error is ErrCorrupt.
+// and conditions of Restore apply. Rewrite can repair files that are damaged outside the rows, for
+// example in their bloom filters. For that, open the DB with Options.RowsOnly. If the rows themselves are
+// damaged, the error is ErrCorrupt.
 func (db *DB) Rewrite() error {
 	if !db.writing.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: rewrite while a batch is open", ErrMisuse)

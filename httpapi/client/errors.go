@@ -85,8 +85,8 @@ func (e *Error) Retryable() bool {
 
 // isRateLimited reports whether the client has sent too many requests to this node.
 //
-// too_many_records has the same status, but is no limit on the client. It means that one node has sent 200,000 writes
-// while an earlier write is still unanswered, and it ends when that write is answered or times out.
+// too_many_records has the same status, but is no limit on the client. It means that many writes of one node hang,
+// and that the node has sent 200,000 more since one of them. The error ends when that write is answered or times out.
 func (e *Error) isRateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords
 }

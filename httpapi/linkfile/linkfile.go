@@ -204,11 +204,12 @@ func (f *File) DropsCodes() bool { return f.m.lostCodes }
 var errNoCodes = advise(errors.New("no column is known to have short codes"),
 	codesAdvice, Advice{When: "for new keys", Option: "keep_codes", IsOff: true})
 
-// CheckCodes returns a *ColumnError if Options.KeepCodes is set, but the rows read so far have no recognized column of
-// short codes, although one of their other columns could hold the codes. The caller should call CheckCodes before it
-// creates a link.
+// CheckCodes prevents an import from giving links new keys although Options.KeepCodes asks to keep their short codes.
+// That would happen if the codes are in a column whose name kgs does not recognize. So CheckCodes returns a
+// *ColumnError if the rows read so far have no known column of codes, but have another column that could hold them.
+// Call CheckCodes before you create a link.
 //
-// A recognized column that is empty is no error, because a file that a script writes may have no codes on some days.
+// A known column of codes may be empty, because a file that a script writes may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m
 	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {

@@ -12,8 +12,8 @@ import (
 
 // An idempotency record no longer answers retries once it has expired. It becomes due for deletion an hour or
 // two later (see Txn.DueBy). Every log entry may delete more due records than it can add, so the deletion
-// keeps up with any steady rate of requests. When the rate drops, too few entries remain for that, and the
-// leader deletes the remaining records with the command ExpireRecords.
+// keeps up with any steady rate of requests. When the rate drops, too few new entries are written to delete all
+// due records. The leader then deletes the rest with the command ExpireRecords.
 
 // MaxExpire is the most records that ExpireRecords deletes one by one.
 const MaxExpire = 4096

@@ -14,9 +14,9 @@ import (
 const (
 	// DomainIDPrefix starts the IDs of links outside the default domain.
 	DomainIDPrefix = "~"
-	// DomainRowPrefix starts the keys of domain rows. A domain row is an extra row in the table links, which
-	// only records that a key has or had a link outside the default domain. It has the form of a tombstone,
-	// and sorts after all links.
+	// DomainRowPrefix starts the IDs of domain rows, which are markers in the table links. For example, the row
+	// "~~jobs" records that the key "jobs" has or had a link outside the default domain, so that a lookup need
+	// not try every domain. A domain row is stored like a deleted link, and sorts after all links.
 	DomainRowPrefix = "~~"
 )
 

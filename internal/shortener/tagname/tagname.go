@@ -1,4 +1,4 @@
-// Package tagname gives tags that look the same one spelling.
+// Package tagname normalizes tags, so that two tags that look alike are also stored alike.
 //
 // The HTTP layer normalizes a tag before the tag enters the raft log. For example, "sale " becomes "sale".
 // The state machine cannot do this, because Go releases have different Unicode tables, and nodes could get

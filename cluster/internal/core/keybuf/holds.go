@@ -61,9 +61,10 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 // that presents such a key has guessed it. The client must not use the key as a link's name, because the key
 // could later be issued to somebody else.
 //
-// Holds does not know keys that a log entry reserved only a moment ago. knownTo is the index of the last
-// reserving entry that it does know, or 0 if there is none in this term. For example, if knownTo is 50 and
-// entry 51 reserved the key, held is false, although no client got the key from the buffer.
+// The answer can be out of date, because a log entry reserves keys a moment before the buffer learns of them.
+// knownTo is the index of the last reserving entry that the buffer has learned of, or 0 if there is none in this
+// term. The caller must treat the keys of later entries as guessed too. For example, if knownTo is 50 and entry
+// 51 reserved the key, held is false, although no client can have got the key from the buffer.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -156,13 +156,13 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 	return refusal.New(code, "%s is not a key of %q: %s", key, tr.row.Name, tr.perm.Fault(key))
 }
 
-// issuingLease checks that a client can have received the key with number pos, and so need not have guessed
-// it. If so, it returns the row of the key's lease: the reservation of keys through which a leader got the key.
+// issuingLease returns the row of the lease (a leader's reservation of keys) that contains the key with number
+// pos. ok is false if no client can have received that key, which means that the caller has guessed it.
 //
-// Reserved keys wait in the leader's memory until they are handed out. The leader itself refuses a key that
-// still waits there, but it misses keys that have not arrived yet. The parameter bufferedTo closes that gap.
-// For example, log entries 50 and 60 reserve keys, and only the keys of entry 50 had arrived when the leader
-// checked. Then bufferedTo is 50, and issuingLease rejects the keys of entry 60.
+// Reserved keys wait in the leader's buffer until they are handed out. The leader has already refused the key if
+// it was in the buffer, but that check misses reserved keys that were still on their way there. So the leader
+// passes bufferedTo, the index of the last reserving log entry that its check covered. For example, if entries 50
+// and 60 reserve keys and bufferedTo is 50, issuingLease rejects the keys of entry 60.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease *pb.Used, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {

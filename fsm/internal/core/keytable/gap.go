@@ -31,9 +31,10 @@ import (
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 
-// generateBehindGap generates keys during the repair of a damaged log, so that op, a command that reserves
-// keys, finds as many as it needs (count). If the keys of the current length run out, it tries to add longer
-// keys. It returns the key space's tiers, one for each key length.
+// generateBehindGap makes sure that op, a command that reserves count keys, finds enough keys during the repair
+// of a damaged log. The function generates the missing keys, that is, adds them to the table unused_keys. If all
+// keys of the current length are used, the function tries to add longer keys. It returns the key space's tiers,
+// one for each key length.
 //
 // A repair applies the log a second time, and skips unreadable entries. If a skipped entry had generated
 // keys, op could now fail for lack of keys, although it succeeded the first time. The keys that callers got

@@ -39,9 +39,9 @@ func IsKey(key string) bool {
 	return !dots || !IsReserved(key) // such as apple-touch-icon.png, which browsers often request
 }
 
-// reserved are the words that aliases must not match in any case: the first segments of this
-// service's paths, and files that browsers and crawlers request from every host. They are in
-// lower case.
+// reserved are the words that cannot be aliases: the first segments of this service's paths, and files
+// that browsers and crawlers request from every host. The comparison ignores case, and the map has the
+// words in lower case.
 var reserved = func() map[string]bool {
 	words := maps.Clone(apiSegments)
 	for _, file := range []string{"ads.txt", "apple-touch-icon-precomposed.png", "apple-touch-icon.png", "index.html", "sitemap.xml"} {
@@ -50,7 +50,7 @@ var reserved = func() map[string]bool {
 	return words
 }()
 
-// IsReserved reports whether a word is reserved, in any case.
+// IsReserved reports whether a word is reserved. It ignores case.
 func IsReserved(word string) bool { return len(word) <= MaxKey && reserved[strings.ToLower(word)] }
 
 // siteFile matches further files that browsers and crawlers request from every host. They can be aliases.
