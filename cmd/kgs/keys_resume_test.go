@@ -28,7 +28,7 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "night.backup")
 	wantRun(t, cli.ExitOK, "keyspace create refunds"+form)
 	wantRun(t, cli.ExitOK, "snapshot save "+file)
-	wantRun(t, cli.ExitOK, "snapshot inspect "+file, "orders: count from position", command)
+	wantRun(t, cli.ExitOK, "snapshot inspect "+file, "orders: count from position", "a restore into another cluster suspends", command)
 
 	// The restore needs no floor, and prints the steps in their order.
 	t.Setenv("KGS_ADDR", oneNode(t))

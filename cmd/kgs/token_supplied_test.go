@@ -146,9 +146,13 @@ func TestARestoreRevokesTheTokenThatAsksForIt(t *testing.T) {
 
 	dir := filepath.Join(t.TempDir(), "n1")
 	serve(dir)
+	got := kgs.Run(t, "", "snapshot", "restore", backup, "--yes", "--floor", "auto", "--token", first)
+	check.Contains(t, got.Stderr, "so the restore revokes it; if you have no other admin token")
+	check.False(t, strings.Contains(got.Stderr, "--idempotency-key"), "the advice could restore a second time")
+
 	// The node may finish so soon that it answers the upload with the result.
-	if got := kgs.Run(t, "", "snapshot", "restore", backup, "--yes", "--floor", "auto", "--token", first); got.Code != cli.ExitOK {
-		got.Want(t, cli.ExitUnknown, "kgs token recover")
+	if got.Code != cli.ExitOK {
+		got.Want(t, cli.ExitUnknown, "do not repeat it")
 	}
 
 	kgs.Run(t, "", "token", "list", "--token", first).Want(t, cli.ExitServer, "revoked")

@@ -1,12 +1,14 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -36,7 +40,8 @@ standard input. Anything but a file is first copied to TMPDIR.
     or has writes that this cluster has lost.
   - Redeemable codes stay valid, and keep their redemptions.
   - Keys that the cluster or the backup has excluded stay excluded.
-  - Members, tokens and settings of the cluster do not change.
+  - Members and settings of the cluster do not change. Tokens stay valid, except those that
+    were revoked before the backup. That can include the token of this command.
 
 On a terminal, the command says what it will discard, and which key spaces it will end,
 suspend or make grow. Then it asks. It does not ask with --yes or --format json, or if its
@@ -95,6 +100,9 @@ that inspect prints as "count from", and give the sum as --floor NAME=POSITION.`
 		}
 
 		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
+		if listsAsRevoked(info.header, f.Token) {
+			warnings = append(warnings, "the backup lists this command's token as revoked, so the restore revokes it; "+adviceAdminToken)
+		}
 		if question.IsDueOnTerminal() {
 			if err := confirmRestore(ctx, s, &f.Flags, question, info, warnings); err != nil {
 				return err
@@ -107,7 +115,9 @@ that inspect prints as "count from", and give the sum as --floor NAME=POSITION.`
 
 		idempotencyKey = cmp.Or(idempotencyKey, rand.Text())
 		err = restore(ctx, s, from.file, from.size, floors.Floors, idempotencyKey, detach, warnings)
-		if errors.Is(err, client.ErrOutcomeUnknown) {
+
+		// An idempotency key belongs to the token's owner, so with another token it could restore a second time.
+		if errors.Is(err, client.ErrOutcomeUnknown) && !client.HasCode(err, client.CodeUnauthorized) {
 			return fmt.Errorf("%w; it is safe to run it again with --idempotency-key %s: the restore takes effect only once", err, idempotencyKey)
 		}
 		return err
@@ -116,7 +126,16 @@ that inspect prints as "count from", and give the sum as --floor NAME=POSITION.`
 	return cmd
 }
 
-const adviceLostLinks = "if a newer backup or an export has the lost links, 'kgs links restore FILE --all' puts them back"
+const (
+	adviceLostLinks  = "if a newer backup or an export has the lost links, 'kgs links restore FILE --all' puts them back"
+	adviceAdminToken = "if you have no other admin token, get one with 'kgs token recover --data-dir DIR'"
+)
+
+// listsAsRevoked reports whether the restore of a backup revokes a token.
+func listsAsRevoked(backup *pb.BackupHeader, token string) bool {
+	_, hash, ok := fsm.ParseToken(token)
+	return ok && slices.ContainsFunc(backup.RevokedTokens, func(t *pb.RevokedToken) bool { return bytes.Equal(t.Hash, hash[:]) })
+}
 
 // restore sends the backup, and prints the result of the restore, or its job if detach is set.
 // It prints the warnings once the cluster has accepted the backup.
@@ -146,8 +165,9 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	shown.bar.Clear()
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown) && shown.last.ID != "" && client.HasCode(err, client.CodeUnauthorized):
-		return fmt.Errorf("%w; a restore revokes the tokens that were revoked before its backup: if you have no other admin token, "+
-			"get one with 'kgs token recover --data-dir DIR'; then 'kgs snapshot status %s --wait' shows the outcome", err, shown.last.ID)
+		printWarnings(s.Stderr, warnings) // the restore has probably succeeded
+		return fmt.Errorf("%w; the restore itself may have revoked this token, so do not repeat it: "+
+			"with another admin token, 'kgs snapshot status %s --wait' shows the outcome and the next steps", err, shown.last.ID)
 	case errors.Is(err, client.ErrOutcomeUnknown) && shown.last.ID != "" && !shown.last.Ended():
 		return fmt.Errorf("%w; 'kgs snapshot status %s --wait' shows the outcome", err, shown.last.ID)
 	case err != nil:
