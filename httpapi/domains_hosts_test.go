@@ -64,6 +64,10 @@ func TestAddingADomainSparesTheHostsOfShortURLs(t *testing.T) {
 		proxied := serverWith(t, Config{Service: node, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
 		check.Contains(t, add(proxied, "go.example"), refused)
 
+		// After a restart, even a trial does not know the hosts of its earlier short URLs.
+		restarted := serverWith(t, Config{Service: node})
+		check.Contains(t, add(restarted, "go.example"), refused)
+
 		named := serverWith(t, Config{Service: node, Auth: true, BaseURL: "https://go.example"})
 		check.Contains(t, add(named, "go.example"), refused)
 		check.Contains(t, add(named, "new.example"), added)

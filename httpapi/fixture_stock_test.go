@@ -52,11 +52,13 @@ func newStockedNode(t *testing.T) *stockedNode {
 	n.bob, _ = n.addToken(&pb.CreateToken{Role: pb.Role_ADMIN, Name: "bob"})
 	_, token := n.addToken(&pb.CreateToken{Role: pb.Role_READ})
 
+	_, added := n.Node.PutDomain(t.Context(), &pb.PutDomain{Name: "go.example.com", Create: true}, nil)
+	check.NoError(t, added.Err)
+
 	s := n.server(t, Config{})
 	post := func(path, body string) exchange {
 		return sendRequest(t, s, httptest.NewRequest("POST", path, strings.NewReader(body))).wantSuccess()
 	}
-	post("/v1/domains", `{"name":"go.example.com"}`)
 	post("/v1/keyspaces", `{"name":"picky","alphabet":"digits","length":9,"prefix":"P-","blocklist":["666"]}`)
 	post("/v1/keyspaces", `{"name":"vouchers","alphabet":"crockford32","length":10,"prefix":"V-","check":true,"redeemable":true,"restricted":false}`)
 	webhook := post("/v1/webhooks", `{"url":"https://hook.example/","paused":true}`).member("id")

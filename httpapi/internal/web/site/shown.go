@@ -16,6 +16,8 @@ const maxShownHosts = 100
 type shownHosts struct {
 	names sync.Map
 	count atomic.Int32
+
+	isPartial bool // an earlier process may have sent others
 }
 
 func (h *shownHosts) add(authority string) {
@@ -28,10 +30,10 @@ func (h *shownHosts) add(authority string) {
 	}
 }
 
-// mayHave is true for all names once the limit is reached.
+// mayHave is true for all names if the list is partial, or has reached its limit.
 func (h *shownHosts) mayHave(name string) bool {
 	_, has := h.names.Load(name)
-	return has || h.count.Load() >= maxShownHosts
+	return has || h.isPartial || h.count.Load() >= maxShownHosts
 }
 
 // MayServeDefault reports whether the host name may be in short URLs of the default domain that clients have received,
@@ -42,7 +44,7 @@ func (h *shownHosts) mayHave(name string) bool {
 //
 // The exception is a cluster that somebody is only trying out: it needs no tokens (guarded is false), it has no trusted
 // proxies, and r has arrived over the loopback interface. There, a host counts only if this process has sent a short
-// URL with that host.
+// URL with that host. But if links existed when the process started, their hosts are unknown, so any host counts.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false

@@ -26,6 +26,7 @@ type Config struct {
 	Members        Members
 	TrustedProxies []netip.Prefix
 	Country        func(netip.Addr) string
+	HasLinks       bool // the default domain has links already
 }
 
 // Site is the service as it appears from outside. It is safe for concurrent use.
@@ -49,6 +50,7 @@ func New(node Node, c Config) (*Site, error) {
 		node:      node,
 		baseURL:   c.BaseURL,
 		members:   memberOrigins{members: c.Members},
+		shown:     shownHosts{isPartial: c.HasLinks},
 		trusted:   c.TrustedProxies,
 		countryOf: c.Country,
 		ownPaths:  map[weburl.Origin]string{},
