@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/refmodel"
@@ -362,6 +363,18 @@ func TestP1_AKeyInUseInAMarginIsExcluded(t *testing.T) {
 	check.Equal(t, w.count(store.ExcludedKeys), 2)
 }
 
+func TestP1_ADisasterOfASmallKeySpaceWaitsForTheUpgrade(t *testing.T) {
+	old := newCluster(t, "c", cmdset.Disasters-1, 1)
+	small := headerOfBackup(old.backup())
+	check.Equal(t, old.m.RestoreNeedsUpgrade(small, Floors{Auto: true}), true)
+	check.Equal(t, old.m.RestoreNeedsUpgrade(small, Floors{}), false)
+	check.Equal(t, newClusterOfToday(t, "d").m.RestoreNeedsUpgrade(small, Floors{Auto: true}), false)
+
+	large := proto.CloneOf(small)
+	large.Keyspaces[0].Length = 10
+	check.Equal(t, old.m.RestoreNeedsUpgrade(large, Floors{Auto: true}), false)
+}
+
 // A third history has issued the keys, and the loser knows them only from the admin's list.
 func TestP1_ARetryGetsNoKeysThatTheLoserHasExcluded(t *testing.T) {
 	w := newClusterOfToday(t, "c")
@@ -373,13 +386,14 @@ func TestP1_ARetryGetsNoKeysThatTheLoserHasExcluded(t *testing.T) {
 		check.Equal(t, w.both(cmd(op)).Code, pb.Code_OK)
 	}
 	w.both(generate(digits, 100))
+	file := w.backup()
 	stored := w.keysOf(digits, take())
 
 	// An admin may list the caller's own keys, and a stale copy then reports that exclusion.
 	exclude(false, stored[0])
 	exclude(true, stored[0])
 	exclude(true, w.key(digits, 50))
-	w.restoreWith(w.backup(), Floors{}) // an ordinary restore burns the lease, and keeps its answer
+	w.restoreWith(file, Floors{}) // an ordinary restore burns the lease, and keeps its answer
 	check.DeepEqual(t, w.keysOf(digits, take()), stored)
 
 	exclude(true, stored[1])

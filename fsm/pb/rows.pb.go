@@ -1966,7 +1966,7 @@ type ClusterState struct {
 	// A disaster may have lost a whole key space, so new small ones start suspended. See ConfirmKeyspaces.
 	KeyspacesInDoubt bool `protobuf:"varint,157,opt,name=keyspaces_in_doubt,json=keyspacesInDoubt,proto3" json:"keyspaces_in_doubt,omitempty"`
 	// The last log index at which the losing side of a split brain reported an exclusion that this side lacked, of a
-	// key that this side had leased in a small key space. The other side may have been told that the key is in use.
+	// key that this side had used in a small key space. The other side may have been told that the key is in use.
 	OverlapReportedAt uint64 `protobuf:"varint,158,opt,name=overlap_reported_at,json=overlapReportedAt,proto3" json:"overlap_reported_at,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache

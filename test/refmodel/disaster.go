@@ -119,7 +119,7 @@ func (m *Model) beganSmall(name string) bool {
 	return len(tiers) > 0 && tiers[0].Perm.Size() < largeKeyspace
 }
 
-// noteOverlap records that the other side of a split brain has excluded a key that is leased here, and not excluded.
+// noteOverlap records that the other side of a split brain has excluded a key that is used here, and not excluded.
 func (m *Model) noteOverlap(s *Space, key string) {
 	pos, ok := s.Perm.Position(key)
 	if !ok || !m.beganSmall(s.Row.Name) {
@@ -127,7 +127,7 @@ func (m *Model) noteOverlap(s *Space, key string) {
 	}
 
 	isExcluded, _ := m.exclusion(s, pos)
-	if used := s.Used(pos); used.GetLease() != 0 && !isExcluded {
+	if s.Used(pos) != nil && !isExcluded {
 		m.State.OverlapReportedAt = m.index
 	}
 }

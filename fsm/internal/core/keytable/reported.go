@@ -58,15 +58,15 @@ func (t *Tables) Burn(op *pb.BurnKeys) *pb.Result {
 }
 
 // noteOverlap sets ClusterState.OverlapReportedAt if the losing side of a split brain has excluded a key that this
-// side has leased, and has not excluded. A mere copy of this side's past has no such exclusion.
+// side has used, and has not excluded. A mere copy of this side's past has no such exclusion.
 func (t *Tables) noteOverlap(tiers []*tier, excluded []keyPlace) {
 	isOverlap := func(place keyPlace) bool {
 		if place.nth >= len(tiers) {
 			return false
 		}
 		tr := tiers[place.nth]
-		used := tr.usedAt(place.pos) // keeps the id of its lease if a restore has burned it
-		return used.GetLease() != 0 && tr.exclusionAt(place.pos) == schema.NotExcluded
+		// A burned position counts too, because a restore burns the leases after its backup, and keeps their answers.
+		return tr.usedAt(place.pos) != nil && tr.exclusionAt(place.pos) == schema.NotExcluded
 	}
 	if disaster.IsSmall(tiers[0].row) && slices.ContainsFunc(excluded, isOverlap) {
 		t.tx.State.OverlapReportedAt = t.tx.Index
