@@ -52,6 +52,7 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	wantRun(t, cli.ExitLocal, resume("1\n2\n")+" --skip-invalid --yes", "orders stays suspended")
 	wantRun(t, cli.ExitServer, resume("123456\n12345\n")+" --skip-invalid --yes", `such as "12345" in line 2`, "orders stays suspended")
 	wantRun(t, cli.ExitLocal, resume("1799124553\n1799124554\n"), "no key of length 6", "add --yes", "orders stays suspended")
+	wantRun(t, cli.ExitLocal, resume(known+"\n123456654321\n"), "line break", "orders stays suspended")
 	wantRun(t, cli.ExitOK, resume("123456\n")+" --dry-run")
 	wantRun(t, cli.ExitOK, "keys exclude --keyspace orders "+clitest.WriteFile(t, "7654321\n"))
 	wantRun(t, cli.ExitLocal, "keys exclude - --resume", "needs --keyspace")
@@ -69,6 +70,12 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	// The lost cluster may have had more key spaces.
 	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins starts suspended", "pools included", "repeat lost exclusions", "kgs keyspace confirm")
 	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins is suspended", "pools included")
+
+	// The cluster forgives punctuation in a code, but not in what would then be a longer one.
+	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet digits --length 8 --redeemable", "gifts starts suspended")
+	withValue := "keys exclude --keyspace gifts --resume --skip-invalid " + clitest.WriteFile(t, strings.Repeat("12345678\n", 30)+"87654321,25\n")
+	wantRun(t, cli.ExitServer, withValue, "the cluster has refused 1 line", "gifts stays suspended")
+
 	wantRun(t, cli.ExitOK, "keyspace confirm", "no longer start suspended")
 	wantRun(t, cli.ExitOK, "keyspace confirm", "nothing to confirm")
 	wantRun(t, cli.ExitServer, "keys take --keyspace pins", "keyspace_suspended")

@@ -60,10 +60,19 @@ func (r *run) excludeInUse(ctx context.Context) error {
 		return r.report.print(nil)
 	}
 
-	if err := r.finish(err); err != nil || r.report.New+r.report.Known > r.source.Longer() {
+	if err := r.finish(err); err != nil {
 		return err
 	}
-	return r.confirmNoKeys()
+	if r.report.New+r.report.Known <= r.source.Longer() {
+		return r.confirmNoKeys()
+	}
+
+	if key, ok := r.source.FirstTooLong(); ok {
+		return cli.Local(fmt.Errorf("%q in line %d is too long, and may be two keys without a line break between them; "+
+			"correct the file, and run the command again; if such long lines are keys, they are now excluded, so delete them",
+			key.Text, key.Line))
+	}
+	return nil
 }
 
 // confirmNoKeys asks the user to confirm that no keys of the key space's current lengths are in use, and returns

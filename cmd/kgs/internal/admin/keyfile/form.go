@@ -77,9 +77,9 @@ func (f Form) isEmpty(cell string) bool {
 
 func (f Form) mayGrow() bool { return f.longest > f.space.Length }
 
-// isLonger reports whether a key has a length that the key space has not reached.
-func (f Form) isLonger(key string) bool {
-	return len(key) > f.space.KeyLength()+f.current-f.space.Length
+// extraLength returns by how many characters a key is longer than those that the key space issues now.
+func (f Form) extraLength(key string) int {
+	return len(key) - (f.space.KeyLength() + f.current - f.space.Length)
 }
 
 // mayBeDamagedKey reports whether a text is no key in any spelling, but may have been made from one.
