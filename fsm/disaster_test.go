@@ -364,15 +364,33 @@ func TestP1_AKeyInUseInAMarginIsExcluded(t *testing.T) {
 }
 
 func TestP1_ADisasterOfASmallKeySpaceWaitsForTheUpgrade(t *testing.T) {
+	needsUpgrade := func(m *Machine, h *pb.BackupHeader, isAuto bool) bool {
+		return check.Must(m.RestoreNeedsUpgrade(h, Floors{Auto: isAuto}))
+	}
 	old := newCluster(t, "c", cmdset.Disasters-1, 1)
-	small := headerOfBackup(old.backup())
-	check.Equal(t, old.m.RestoreNeedsUpgrade(small, Floors{Auto: true}), true)
-	check.Equal(t, old.m.RestoreNeedsUpgrade(small, Floors{}), false)
-	check.Equal(t, newClusterOfToday(t, "d").m.RestoreNeedsUpgrade(small, Floors{Auto: true}), false)
+	small, none := headerOfBackup(old.backup()), &pb.BackupHeader{}
+	check.Equal(t, needsUpgrade(old.m, small, true), true)
+	check.Equal(t, needsUpgrade(old.m, small, false), false)
+	check.Equal(t, needsUpgrade(newClusterOfToday(t, "d").m, small, true), false)
 
-	large := proto.CloneOf(small)
-	large.Keyspaces[0].Length = 10
-	check.Equal(t, old.m.RestoreNeedsUpgrade(large, Floors{Auto: true}), false)
+	// The backup may be older than the cluster's small key space, or the other way round.
+	check.Equal(t, needsUpgrade(old.m, none, true), true)
+	check.Equal(t, needsUpgrade(emptyDriver(t).m, small, true), true)
+	check.Equal(t, needsUpgrade(emptyDriver(t).m, none, true), false)
+}
+
+func TestADisasterSuspendsRedemptions(t *testing.T) {
+	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
+		w := newClusterOfToday(t, "c")
+		w.both(createKeyspace(&pb.Keyspace{Name: "gifts", Alphabet: "0123456789", Length: 12, Redeemable: true}))
+		w.both(generate("gifts", 10))
+		code := w.keysOf("gifts", w.both(takeCodes("gifts", 1, 1)))[0]
+
+		strike(w)
+		request := redeem(code, "order")
+		request.GetChangeCode().Keyspace = "gifts"
+		check.Equal(t, w.both(request).Code, pb.Code_REDEMPTIONS_LOST)
+	})
 }
 
 // A third history has issued the keys, and the loser knows them only from the admin's list.

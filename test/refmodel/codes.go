@@ -341,8 +341,8 @@ func (m *Model) suspendCodes(unconfirmed between) {
 
 // restoreCodes adds what only the backup knows, and suspends all key spaces if there was any,
 // or if the log was lost.
-func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
-	lost := adopts || ahead
+func (m *Model) restoreCodes(b *backup, adopts, ahead, isDisaster bool) {
+	lost := adopts || ahead || isDisaster
 	if adopts {
 		m.Codes, b.Codes = b.Codes, nil
 	}

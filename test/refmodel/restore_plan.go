@@ -319,7 +319,7 @@ func (p *restorePlan) apply() {
 	m.Visits = b.Visits
 	m.State.Links = b.header.Links
 	m.restoreJournal(b)
-	m.restoreCodes(b, p.adopts, p.ahead)
+	m.restoreCodes(b, p.adopts, p.ahead, p.disaster)
 	m.Domains = m.mergeDomains(b)
 	p.applyHeader()
 	m.restoreRevoked(b.header.RevokedTokens)

@@ -43,7 +43,7 @@ func (e *edit) finishCodes(store.Table) {
 	}
 
 	merger := codes.NewMerger(e.rows)
-	e.note(merger.Finish(spacerow.Redeemable(rows), e.result.Adopted || e.ahead))
+	e.note(merger.Finish(spacerow.Redeemable(rows), e.result.Adopted || e.ahead || e.result.Disaster))
 	if e.ahead && !e.now.uses(cmdset.SparedCodes) {
 		e.note(merger.RevokeExcluded(rows))
 	}
