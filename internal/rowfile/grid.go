@@ -129,17 +129,32 @@ func (g *Grid) join(first []byte) (record []byte, count int) {
 	return first, 1
 }
 
-// areRows reports whether a later line of a record is as wide as the first, and has a wanted value in the same
-// column. Then the lines are rows of a program that quotes no cell, such as mysql --batch.
+// areRows reports whether the lines of a record are rows of a program that quotes no cell, such as mysql --batch.
+// That is so if a later line continues a column of wanted values, from the first line or from the line above it.
 func (g *Grid) areRows(record, comma string) bool {
-	first, rest, _ := strings.Cut(record, "\n")
-	above := strings.Split(first, comma)
+	firstLine, rest, _ := strings.Cut(record, "\n")
+	first := strings.Split(firstLine, comma)
+	above := first
 	for line := range strings.Lines(rest) {
 		cells := strings.Split(line, comma)
-		for i, cell := range cells {
-			if len(cells) == len(above) && g.wanted.IsSure(unwrap(above[i])) && g.wanted.IsSure(unwrap(cell)) {
-				return true
-			}
+		if g.continuesColumn(first, cells) || len(cells) > 1 && g.continuesColumn(above, cells) {
+			return true
+		}
+		above = cells
+	}
+	return false
+}
+
+// continuesColumn reports whether two lines are equally wide, and the lower one has a wanted value below another
+// wanted value, or below a NULL.
+func (g *Grid) continuesColumn(above, below []string) bool {
+	if len(above) != len(below) {
+		return false
+	}
+	for i, cell := range below {
+		upper := unwrap(above[i])
+		if g.wanted.IsSure(unwrap(cell)) && (g.wanted.IsSure(upper) || upper == "NULL" || upper == `\N`) {
+			return true
 		}
 	}
 	return false

@@ -67,7 +67,7 @@ func (r *run) excludeInUse(ctx context.Context) error {
 		return r.confirmNoKeys()
 	}
 
-	if key, ok := r.source.FirstTooLong(); ok {
+	if key, ok := r.source.Joined(); ok {
 		return cli.Local(fmt.Errorf("%q in line %d is too long, and may be two keys without a line break between them; "+
 			"correct the file, and run the command again; if such long lines are keys, they are now excluded, so delete them",
 			key.Text, key.Line))

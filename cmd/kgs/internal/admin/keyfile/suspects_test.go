@@ -2,9 +2,11 @@ package keyfile
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -46,6 +48,7 @@ func TestSuspects(t *testing.T) {
 		"a URL":               {pins, list, "https://s.example/083311", true},
 		"a row after a list":  {pins, list, "083311,printed", true},
 		"a key after a table": {pins, table, "083311", true},
+		"an alias in a table": {pins, table, "sale,paid", false},
 		"a long line":         {pins, list, strings.Repeat("text ", 20) + "83311", true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,4 +68,59 @@ func TestLonger(t *testing.T) {
 	grown.Lengths = []client.Length{{Length: 6}, {Length: 7}}
 
 	check.Equal(t, readToEnd(t, "O-446124\nO-4461245\nO-44612456\n", grown).Longer(), 1)
+}
+
+func TestAKeyInAnotherColumnIsSuspect(t *testing.T) {
+	r, err := Open(strings.NewReader("key,note\n446124,paid\nspring,770152\n"), FormOf(pins), Options{Column: "key"})
+	for err == nil {
+		_, err = r.Next()
+	}
+	count, first := r.Suspects()
+	check.Equal(t, count, 1)
+	check.Equal(t, first.Line, 3)
+}
+
+func TestJoined(t *testing.T) {
+	digits := client.Keyspace{Alphabet: "0123456789", Length: 6, Grows: true}
+	base62 := client.Keyspace{Alphabet: keyspace.Base62, Length: 4, Grows: true}
+	for name, tt := range map[string]struct {
+		space    client.Keyspace
+		padZeros bool
+		file     string
+		want     string
+	}{
+		"two keys":          {digits, false, "446124\n446124770152\n", "446124770152"},
+		"a grown key space": {digits, false, "446124\n4461245\n", ""},
+		"two integers":      {digits, true, "446124\n9999952\n17\n", "9999952"},
+		"many integers":     {digits, true, "446124\n" + strings.Repeat("9999952\n", minPaddedKeys), ""},
+		"aliases":           {base62, false, "aB3x\nsale26\ndownload\n", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, err := Open(strings.NewReader(tt.file), FormOf(tt.space), Options{PadZeros: tt.padZeros})
+			for err == nil {
+				_, err = r.Next()
+			}
+			check.Equal(t, err, io.EOF)
+			joined, _ := r.Joined()
+			check.Equal(t, joined.Text, tt.want)
+		})
+	}
+}
+
+// mysql --batch quotes no cell, so two cells with a quote look like the ends of one cell with line breaks.
+func TestAStrayQuoteHidesNoKeys(t *testing.T) {
+	for _, file := range []string{
+		"no\titem\n446124\tshirt\n446125\tshirt\nNULL\t\"Best dad\n770152\tmonitor 24\"\n",
+		"no,item\n446124,shirt\n446125,shirt\n446126,\"Best dad, ever\n770151,shirt\n770152,monitor 24\"\n",
+	} {
+		var texts []string
+		r, err := Open(strings.NewReader(file), FormOf(pins), Options{})
+		for err == nil {
+			var entry Entry
+			entry, err = r.Next()
+			texts = append(texts, entry.Text)
+		}
+		check.Equal(t, err, io.EOF)
+		check.Equal(t, slices.Contains(texts, "770152"), true)
+	}
 }
