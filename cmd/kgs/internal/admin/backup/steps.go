@@ -49,7 +49,8 @@ func exportStep(space FloorCost) string {
 	case space.HasCodes:
 		step += " Include the files of all batches, and whatever went to a print shop or a mailing."
 	case space.HasLinks:
-		step += " Restore your newest exports of links. Then include the keys in 'kgs links export --csv', and those that your programs have stored."
+		step += " First add any missing domain, and restore your newest exports of links. Then include the first column of 'kgs links export --csv'," +
+			" the key of each link that the restore has refused, and the keys that your programs have stored."
 	}
 	return step + " Without a complete list, leave it suspended, and move its users to a new key space of ten billion keys or more."
 }

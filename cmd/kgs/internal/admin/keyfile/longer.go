@@ -54,10 +54,12 @@ func (l longerKeys) joined(f Form) (_ Entry, ok bool) {
 	return Entry{}, false
 }
 
-// mayBeTwoKeys reports whether a text consists of two keys. A word, such as the alias of a link, does not count.
+// mayBeTwoKeys reports whether a text consists of two keys, or of numbers that are too short for keys. A
+// word, such as the alias of a link, does not count.
 func (f Form) mayBeTwoKeys(text string) bool {
+	isEntry := func(part string) bool { return f.fits(f.pad(part)) || f.isTooShort(part) }
 	for i := 1; i < len(text); i++ {
-		if f.fits(f.pad(text[:i])) && f.fits(f.pad(text[i:])) {
+		if isEntry(text[:i]) && isEntry(text[i:]) {
 			return !f.isRatherAWord(text)
 		}
 	}

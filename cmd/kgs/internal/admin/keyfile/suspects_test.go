@@ -71,17 +71,27 @@ func TestLonger(t *testing.T) {
 }
 
 func TestAKeyInAnotherColumnIsSuspect(t *testing.T) {
-	r, err := Open(strings.NewReader("key,note\n446124,paid\nspring,770152\n"), FormOf(pins), Options{Column: "key"})
-	for err == nil {
-		_, err = r.Next()
+	for rows, want := range map[string]int{
+		"446124,paid\nspring,770152\n":                   1,
+		"446124,paid\nspring,https://s.example/770152\n": 1,
+		"446124,paid\n,770152\n":                         1,
+		"446124,100001\nNULL,100002\nspring,100003\n":    0, // an id
+	} {
+		r, err := Open(strings.NewReader("key,note\n"+rows), FormOf(pins), Options{Column: "key"})
+		for err == nil {
+			_, err = r.Next()
+		}
+		check.Equal(t, err, io.EOF)
+		if count, _ := r.Suspects(); count != want {
+			t.Errorf("%q: got %d suspects, want %d", rows, count, want)
+		}
 	}
-	count, first := r.Suspects()
-	check.Equal(t, count, 1)
-	check.Equal(t, first.Line, 3)
 }
 
 func TestJoined(t *testing.T) {
 	digits := client.Keyspace{Alphabet: "0123456789", Length: 6, Grows: true}
+	positive := digits
+	positive.NoLeadingZero = true
 	base62 := client.Keyspace{Alphabet: keyspace.Base62, Length: 4, Grows: true}
 	for name, tt := range map[string]struct {
 		space    client.Keyspace
@@ -92,6 +102,7 @@ func TestJoined(t *testing.T) {
 		"two keys":          {digits, false, "446124\n446124770152\n", "446124770152"},
 		"a grown key space": {digits, false, "446124\n4461245\n", ""},
 		"two integers":      {digits, true, "446124\n9999952\n17\n", "9999952"},
+		"an old number":     {positive, false, "446124\n1783551001\n", "1783551001"},
 		"many integers":     {digits, true, "446124\n" + strings.Repeat("9999952\n", minPaddedKeys), ""},
 		"aliases":           {base62, false, "aB3x\nsale26\ndownload\n", ""},
 	} {
