@@ -63,6 +63,9 @@ func checkRefusedCodes(t *testing.T, dir string, line []string) {
 		if first, _ := calls.LoadOrStore(asked.Reference, key); first != key {
 			t.Errorf("the shop asks again after %s", asked.Code)
 		}
+		// A node logs such a refusal. Without the index, a client with a second attempt under way could not know the
+		// outcome, and the shop would be right to ask again.
+		w.Header().Set("X-Kgs-Index", "1")
 		refusal(http.StatusConflict, asked.Code)(w, r, nil)
 	}
 	address := startProxy(t, []string{""}).script(node).addrs[0]
