@@ -72,10 +72,11 @@ func TestLonger(t *testing.T) {
 
 func TestAKeyInAnotherColumnIsSuspect(t *testing.T) {
 	for rows, want := range map[string]int{
-		"446124,paid\nspring,770152\n":                   1,
-		"446124,paid\nspring,https://s.example/770152\n": 1,
-		"446124,paid\n,770152\n":                         1,
-		"446124,100001\nNULL,100002\nspring,100003\n":    0, // an id
+		"446124,paid\nspring,770152\nspring,770153\n":                                     1,
+		"446124,paid\nspring,https://s.example/770152\nspring,https://s.example/770153\n": 1,
+		"446124,paid\n,770152\n,770153\n":                                                 1,
+		"446124,100001\nNULL,100002\nspring,100003\n":                                     0, // ids
+		"446124,990\n,129900\n446125,990\n,129900\n":                                      0, // amounts
 	} {
 		r, err := Open(strings.NewReader("key,note\n"+rows), FormOf(pins), Options{Column: "key"})
 		for err == nil {
