@@ -26,7 +26,8 @@ node, run this, and start it with its usual settings. The cluster then replaces 
 empty member of the same id, which copies the data from the others.
 
 The old data moves to DIR/damaged-TIME, but only once a majority has accepted the node.
-Until then, deleting DIR/rejoin.json takes this command back.
+Until then, deleting DIR/rejoin.json takes this command back. Do not delete it on a node that
+a recovery has left behind: if the recovered cluster is lost too, recover this node instead.
 
 If the node finds that another member was rolled back, it keeps its data and exits, because
 it may have the only good copy. With --force it rejoins anyway.
