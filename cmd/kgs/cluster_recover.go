@@ -60,6 +60,7 @@ To keep the links of both sides, see 'kgs help cluster rejoin'.
 
 A node that is only cut off also reports "no majority", so check the other machines first.
 If a majority of the nodes can be started again, start them instead. Then nothing is lost.
+Nodes that an earlier recovery has left behind do not count.
 
 To practice on a copy of a data directory, add --copy. It becomes a separate cluster,
 and suspends no key space. So does any directory whose original still runs.
