@@ -379,19 +379,6 @@ func TestP1_ADisasterOfASmallKeySpaceWaitsForTheUpgrade(t *testing.T) {
 	check.Equal(t, needsUpgrade(emptyDriver(t).m, none, true), false)
 }
 
-func TestP1_ANewKeySpaceAvoidsTheKeysOfALostGrowth(t *testing.T) {
-	w := newClusterOfToday(t, "c")
-	w.both(createKeyspace(tickets))
-	w.both(recovery())
-	w.resume(tickets.Name, "T-1234567")
-
-	create := func(length uint32) pb.Code {
-		return w.both(createKeyspace(&pb.Keyspace{Name: "twin", Alphabet: tickets.Alphabet, Prefix: tickets.Prefix, Length: length})).Code
-	}
-	check.Equal(t, create(7), pb.Code_KEYSPACES_MEET)
-	check.Equal(t, create(8), pb.Code_OK)
-}
-
 func TestADisasterSuspendsRedemptions(t *testing.T) {
 	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
 		w := newClusterOfToday(t, "c")

@@ -131,18 +131,3 @@ func (m *Model) noteOverlap(s *Space, key string) {
 		m.State.OverlapReportedAt = m.index
 	}
 }
-
-// meetsLostTier reports whether a new key space overlaps, after a disaster, with a length that has exclusions.
-func (m *Model) meetsLostTier(row *pb.Keyspace) bool {
-	if !m.since(20) || len(m.State.Recoveries) == 0 {
-		return false
-	}
-	for key := range m.excluded {
-		tier := &pb.Keyspace{Length: key.length}
-		CopySettings(tier, m.Space(key.space).Row)
-		if meet(tier, row) {
-			return true
-		}
-	}
-	return false
-}

@@ -92,7 +92,7 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	if len(m.Spaces) >= maxKeyspaces {
 		return code(pb.Code_TOO_MANY_KEYSPACES)
 	}
-	if slices.ContainsFunc(m.Spaces, func(s *Space) bool { return meet(s.Row, row) }) || m.meetsLostTier(row) {
+	if slices.ContainsFunc(m.Spaces, func(s *Space) bool { return meet(s.Row, row) }) {
 		return code(pb.Code_KEYSPACES_MEET)
 	}
 

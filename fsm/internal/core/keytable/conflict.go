@@ -76,30 +76,5 @@ func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
 		return refusal.New(pb.Code_KEYSPACES_MEET,
 			"a key of %q could be one of %q: %s", row.Name, tier.row.Name, advice)
 	}
-	return t.refuseOverlapWithLostTiers(row)
-}
-
-// refuseOverlapWithLostTiers is refuseOverlap for key lengths to which only lost writes have grown a key space.
-// For example, orders has 6 digits after a recovery, but the admin has listed keys of 7 digits as in use. Those
-// exclusions belong to orders, so a new key space of 7 digits would issue the keys again.
-func (t *Tables) refuseOverlapWithLostTiers(row *pb.Keyspace) *pb.Result {
-	if !t.tx.Uses(cmdset.Disasters) || len(t.tx.State.Recoveries) == 0 {
-		return nil
-	}
-
-	for _, first := range t.all {
-		if first.nth > 0 {
-			continue
-		}
-		for nth, excluded := range first.row.Tally.GetExclusions() {
-			longer := formatOf(first.row)
-			longer.Length += uint32(nth)
-			if excluded.Rows > 0 && spacerow.Overlap(longer, row) {
-				return refusal.New(pb.Code_KEYSPACES_MEET,
-					"a key of %q could be one of the longer keys that %q has excluded: let that key space grow (--grow), or choose another length or prefix",
-					row.Name, first.row.Name)
-			}
-		}
-	}
 	return nil
 }
