@@ -80,12 +80,12 @@ func (v survivorView) stepsForExport() []string {
 	return []string{
 		start,
 		"Run 'kgs links export >links.jsonl'. If the node stops first, the links that neither this file nor a backup has are lost.",
+		"Stop every program that takes or holds keys, pools included, until you have done all steps.",
 		fmt.Sprintf("Stop %s, keep its data directory, and start a new cluster with empty ones. "+
 			"If you have a backup, run 'kgs snapshot restore FILE' there, and follow the steps that it prints. Otherwise run 'kgs cluster init'.", v.Node),
+		"Without a backup, the new cluster can issue old keys again. So create each key space again, export all its keys in use to FILE, " +
+			"and run 'kgs keys exclude FILE --keyspace NAME --resume'. Do that for the key space default too. Add --skip-invalid if FILE has aliases.",
 		"Add any missing domains, and run 'kgs links restore links.jsonl --all --overwrite'. Links that were deleted since the backup are back.",
-		"Without a backup, the new cluster can issue old keys again. So stop every program that holds keys, pools included. " +
-			"Create each key space again, export all its keys in use to FILE, and run 'kgs keys exclude FILE --keyspace NAME --resume'. " +
-			"Do that for the key space default too, and only then start the programs.",
 		"Create your tokens and webhooks again. Key spaces, exclusions, redemptions and statistics are those of the backup, or lost.",
 	}
 }
