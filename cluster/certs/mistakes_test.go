@@ -37,7 +37,8 @@ func TestOpenNamesMistakesInTheFiles(t *testing.T) {
 		"no line end":            {slices.Concat(bytes.TrimSpace(cert), ca), key, "without a line end"},
 		"passphrase":             {cert, pkcs8, "passphrase"},
 		"traditional passphrase": {cert, traditional, "passphrase"},
-		"DER":                    {der.Bytes, key, "DER"},
+		"DER":                    {der.Bytes, key, "binary format DER"},
+		"DER with a line end":    {append(slices.Clone(der.Bytes[:len(der.Bytes)-2]), "\r\n"...), key, "binary format DER"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			other := t.TempDir()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"slices"
@@ -58,11 +57,15 @@ func ParseKeyPair(cert, key []byte) (tls.Certificate, error) {
 		}
 	}
 
-	if _, notDER := x509.ParseCertificate(cert); notDER == nil {
+	// Parsing could fail, because ReadPEM has changed any bytes that look like line ends.
+	if bytes.HasPrefix(cert, []byte(derStart)) {
 		return pair, KeyPairError("the certificate is in the binary format DER: convert it to PEM, with openssl x509 -inform der -in FILE -out NEW-FILE")
 	}
 	return pair, err
 }
+
+// derStart begins a certificate in DER: a sequence whose length takes two bytes. No UTF-8 text begins like that.
+const derStart = "\x30\x82"
 
 var joinedBlocks = lazy.Regexp(`-----END [A-Z0-9 ]+-----[ \t\x{FEFF}]*-----BEGIN `)
 
