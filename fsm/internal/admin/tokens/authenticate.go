@@ -35,7 +35,7 @@ type Bearer struct {
 	Checkout bool    // the client may only verify, redeem and undo
 }
 
-// Authenticate returns the identity and rights of whoever presents the token text at the time now (Unix
+// Authenticate returns the identity and rights of a caller with the token text at the time now (Unix
 // milliseconds). It returns the zero Bearer if the token is not valid. known is false if this node has no
 // token with that id. The token may then be new, and valid on a node whose state is more recent.
 func (s *Set) Authenticate(text string, now int64) (b Bearer, known bool) {

@@ -22,7 +22,7 @@ func (t *Table) answerKnown(op *pb.CreateToken) *pb.Result {
 		return t.createAgain(op, row)
 	}
 
-	// An id is no secret. So whoever has one of two tokens with the same secret has both.
+	// An id is no secret. So a caller that has one of two tokens with the same secret has both.
 	if twins := t.find(func(row *pb.Token) bool { return bytes.Equal(row.Hash, op.Hash) }); len(twins) > 0 {
 		return refusal.New(pb.Code_TOKEN_EXISTS, "the token %s has the same secret", twins[0])
 	}

@@ -17,7 +17,7 @@
 // print run of vouchers can use a tenth of the keys. And two restores of the same backup burn the same margin, so
 // both then issue the same few keys.
 //
-// No margin solves that. But whoever uses such keys normally has a table of them. So kgs suspends a small key
+// No margin solves that. But a shop with such keys normally has a table of them. So kgs suspends a small key
 // space: it issues no keys until an admin has excluded (banned) the list of keys in use, and has resumed the key
 // space.
 //
