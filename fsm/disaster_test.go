@@ -265,6 +265,48 @@ func TestP1_TheKeysInUseAreNeverIssued(t *testing.T) {
 	}
 }
 
+// Only the lost writes have grown tickets to 7 digits, and a new key space takes that length instead.
+func TestP1_ANewKeySpaceInheritsTheLongerKeysInUse(t *testing.T) {
+	const listed = 15_000 // more than one command inherits
+	for name, heir := range map[string]*pb.Keyspace{
+		"links":      {Prefix: "T-0", Length: 6},
+		"vouchers":   {Prefix: "T-0", Length: 6, Redeemable: true},
+		"standalone": {Prefix: "T-0", Length: 6, Standalone: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newClusterOfToday(t, "c")
+			w.both(createKeyspace(tickets))
+			w.both(recovery())
+			var inUse []string
+			for i := range listed {
+				inUse = append(inUse, fmt.Sprintf("T-%07d", 70*i)) // the last ones are no keys of the heir
+			}
+			w.resume(tickets.Name, inUse[:listed/2]...)
+			w.resume(tickets.Name, inUse[listed/2:]...)
+
+			heir.Name, heir.Alphabet, heir.PermutationKey = "heir", tickets.Alphabet, tickets.PermutationKey
+			check.NoError(t, ResultError(w.both(createKeyspace(heir))))
+			w.resume(heir.Name)
+			w.both(generate(heir.Name, 1_000_000))
+
+			const count = 60_000
+			take := cmd(&pb.Lease{Keyspace: heir.Name, Count: count, Direct: true})
+			if heir.Redeemable {
+				take = cmd(&pb.TakeCodes{Keyspace: heir.Name, Count: count})
+			}
+			issued := w.keysOf(heir.Name, w.both(take))
+			check.Equal(t, len(issued), count)
+
+			// The keys of a standalone key space are unique only within it.
+			repeats := slices.ContainsFunc(issued, func(key string) bool {
+				_, isListed := slices.BinarySearch(inUse, key)
+				return isListed
+			})
+			check.Equal(t, repeats, heir.Standalone)
+		})
+	}
+}
+
 // The caller of a lease since the disaster can still return its keys, so those need rows.
 func TestP1_AKeyInUseThatCanBeReturnedIsExcluded(t *testing.T) {
 	w := newClusterOfToday(t, "c")

@@ -282,7 +282,8 @@ const (
 
 // The changes of command set 20 to recoveries and restores.
 const (
-	Disasters = 20 // a disaster needs no floor, and suspends small key spaces; ConfirmKeyspaces
+	Disasters           = 20 // a disaster needs no floor, and suspends small key spaces; ConfirmKeyspaces
+	InheritedExclusions = 20 // a new tier excludes the longer keys that another key space has excluded
 )
 
 // Of returns the command set that a cluster uses.

@@ -222,7 +222,8 @@ type Keyspace struct {
 	// Sorted words in lower case. A key that contains one of them is never handed out.
 	Blocklist []string `protobuf:"bytes,17,rep,name=blocklist,proto3" json:"blocklist,omitempty"`
 	// Links from this key on may be aliases that belong to this key space but have not been claimed yet. No
-	// keys are generated before all have been claimed; then this is "".
+	// keys are generated before all have been claimed; then this is "". After the last link, this can name an
+	// exclusion of another key space instead (see inherit.go in package keytable).
 	ClaimFrom string `protobuf:"bytes,18,opt,name=claim_from,json=claimFrom,proto3" json:"claim_from,omitempty"`
 	// Whether the key space continues with longer keys when all its keys have been generated. If unset, only
 	// the default key space does. The row of the last tier decides.

@@ -1,6 +1,7 @@
 package refmodel
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -158,6 +159,54 @@ func (m *Model) excludeKey(op *pb.ExcludeKeys, s *Space, key string, report *pb.
 		m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}] = issued
 	}
 	return issued
+}
+
+// inheriting begins the ClaimFrom of a tier that has exclusions left to inherit.
+const inheriting = "\x7f"
+
+// inherit excludes the free keys of s that other key spaces have excluded at lengths that they have not reached.
+// from is "", or the key space and the position of the first exclusion to read.
+func (m *Model) inherit(s *Space, from string) {
+	var first excludedKey
+	fmt.Sscan(from, &first.space, &first.pos)
+	order := func(a, b excludedKey) int { return cmp.Or(cmp.Compare(a.space, b.space), cmp.Compare(a.pos, b.pos)) }
+
+	var keys []excludedKey
+	futures := map[excludedKey]*Space{}
+	for key := range m.excluded {
+		tier := excludedKey{space: key.space, length: key.length}
+		if futures[tier] == nil {
+			futures[tier] = m.tierOfLength(key.space, key.length)
+		}
+		if key.length > m.Space(key.space).Row.Length && meet(futures[tier].Row, s.Row) && order(key, first) >= 0 {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, order)
+
+	for i, key := range keys {
+		if i == maxExclude {
+			s.Row.ClaimFrom = fmt.Sprint(inheriting, key.space, " ", key.pos)
+			return
+		}
+
+		text := futures[excludedKey{space: key.space, length: key.length}].Perm.AppendKey(nil, key.pos)
+		pos, ok := s.Perm.Position(string(text))
+		if isExcluded, _ := m.exclusion(s, pos); ok && !isExcluded && s.Used(pos) == nil {
+			m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}] = false
+		}
+	}
+}
+
+// tierOfLength returns the last tier of a key space, after the key space has grown to at least this length.
+func (m *Model) tierOfLength(name string, length uint32) *Space {
+	s := m.Space(name)
+	for s.Row.Length < length {
+		s = newSpace(proto.CloneOf(s.Row), s.Perm)
+		s.Row.Grow = new(true)
+		s, _ = nextOf(s, nil)
+	}
+	return s
 }
 
 // sifts reports whether leases of a tier pass over some positions.

@@ -380,16 +380,23 @@ func claimStart(row *pb.Keyspace) string {
 }
 
 // claim searches the next links, and marks those that are keys of the space as used. After the
-// last link, it burns the reported keys.
+// last link, it inherits exclusions, and burns the reported keys.
 func (m *Model) claim(s *Space) {
 	if s.Row.ClaimFrom == "" {
 		return
 	}
 
-	if s.hasLinks() {
+	inheritsFrom, isInheriting := strings.CutPrefix(s.Row.ClaimFrom, inheriting)
+	if !isInheriting {
+		inheritsFrom = ""
+	}
+	if s.hasLinks() && !isInheriting {
 		m.searchLinks(s)
 	} else {
 		s.Row.ClaimFrom = ""
+	}
+	if s.Row.ClaimFrom == "" && m.since(20) {
+		m.inherit(s, inheritsFrom)
 	}
 	if s.Row.ClaimFrom == "" {
 		m.burnReported(s)

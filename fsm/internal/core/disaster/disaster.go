@@ -36,7 +36,8 @@
 //     So after a disaster, every new small key space starts suspended, until an admin confirms that no key space
 //     is missing. That confirmation does not end any suspension.
 //  5. A key in the admin's list is never issued: it is excluded, or it is used and can never become unused. That
-//     includes longer keys, because the lost writes may have grown the key space.
+//     includes longer keys, because the lost writes may have grown the key space. A new key space that has these
+//     longer keys inherits their exclusions.
 //  6. In a suspended key space, the margin only guards against keys that the admin's list misses. So the margin
 //     burns at most half of the remaining keys ([Cap]). Only an admin's floor burns more.
 //  7. The list does not say who holds a key. So after a disaster, a retried request does not get the stored keys

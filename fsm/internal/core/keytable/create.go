@@ -53,7 +53,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	t.beginNewTallies()
 	// guardAgainstLostTwin may have raised the high-water mark. Burn the positions below it.
 	tier.burnStart()
-	tier.claimExistingAliases()
+	t.prepareTier(tier)
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
 }
 

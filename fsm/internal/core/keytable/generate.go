@@ -30,7 +30,7 @@ func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 //
 //   - It frees keys that callers gave back, once their waiting period is over.
 //   - After a restore, or for a new key length, it searches the existing links for names that are also valid
-//     keys. It marks those keys as used, so that they are not issued.
+//     keys. It marks those keys as used, so that they are not issued. See prepareTier.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	tier, refused := t.lastTier(op.Keyspace)
 	if refused != nil {
@@ -39,7 +39,7 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 
 	moreToFree := t.freeQuarantined(tier)
 	if tier.isClaimingAliases() {
-		tier.claimExistingAliases()
+		t.prepareTier(tier)
 	}
 	if tier.isClaimingAliases() {
 		// The next Generate continues the search.

@@ -76,8 +76,8 @@ func describeAll(tiers []*tier) []spacerow.Tier {
 // isAllGenerated reports whether the high-water mark has reached the end of the tier.
 func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.Size() }
 
-// isClaimingAliases reports whether some links have yet to be searched for aliases that are keys
-// of this tier. Until then, an unused key may have a link.
+// isClaimingAliases reports whether the search of Tables.prepareTier is incomplete. Until it is complete, an unused
+// key may have a link, or an exclusion in another key space.
 func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
 // expect asserts that the key tables are consistent. If ok is false, it stops the state machine, because
