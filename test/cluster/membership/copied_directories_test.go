@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -151,7 +152,9 @@ func TestACloneEndsAndItsOriginalStays(t *testing.T) {
 		}
 
 		// The way out that the message names.
-		harness.Recover(t, cfg)
+		stopped := check.Must(cluster.OpenStopped(cfg))
+		stopped.DeclareCopy()
+		check.NoError(t, stopped.Recover(cluster.Floors{}), stopped.Close())
 		own, _, _ := onAnotherHost(t, c, "n2", cfg.DataDir)
 		c.Stop("n2")
 		harness.MustCreate(t, own, harness.LinkTo("http://example.com/"))
@@ -193,6 +196,34 @@ func TestADirectoryIsACopyOnlyWhileItsOriginalRuns(t *testing.T) {
 		c.Run("n3")
 		if isCopy(t, c, dir) {
 			t.Error("it is a copy of an empty node")
+		}
+	})
+}
+
+// The copy has stopped as a clone. Then all three originals are lost, so it is the only survivor.
+func TestP1_TheRecoveryOfAFormerCloneIsADisaster(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitRegistered(t)
+		row := &pb.Keyspace{Name: "orders", Alphabet: "0123456789", Length: 6, Prefix: "o-"}
+		harness.MustCreateKeyspace(t, c.Node("n1"), &pb.CreateKeyspace{Keyspace: row})
+		time.Sleep(2 * time.Second)
+		clone, cfg, ended := onAnotherHost(t, c, "n2", copyOfDir(t, c.Dir("n2")))
+		if err := <-ended; !strings.Contains(err.Error(), "is a clone") {
+			t.Fatalf(`got %v, want an error with "is a clone"`, err)
+		}
+		clone.Close()
+		check.Equal(t, isCopy(t, c, cfg.DataDir), true)
+
+		for _, id := range []string{"n1", "n2", "n3"} {
+			c.Stop(id)
+		}
+		check.Equal(t, isCopy(t, c, cfg.DataDir), false)
+		harness.Recover(t, cfg)
+		survivor, _, _ := onAnotherHost(t, c, "n2", cfg.DataDir)
+		if orders := check.Must(survivor.Keyspace(harness.Patient(t), cluster.Linearizable, "orders")); orders.Suspension == 0 {
+			t.Error("orders is not suspended")
 		}
 	})
 }

@@ -19,16 +19,16 @@ func (s *Stopped) DeclareCopy() (cluster string) {
 }
 
 // IsCopy reports whether this data directory is a copy of a running node's directory. That is so if the original
-// answers at the node's address now, or if the node found the original running at its last start. If the node at
-// that address requires TLS, IsCopy can only check that its certificate has the same node id.
+// answers at the node's address now. If the node at that address requires TLS, IsCopy can only check that its
+// certificate has the same node id.
+//
+// It is not enough that the node found its original running at its last start. The original may have been lost
+// since. The copy is then the survivor, and its recovery must suspend the small key spaces.
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })
 	if id == nil || at < 0 {
 		return false
-	}
-	if isClone(id) {
-		return true
 	}
 
 	// The hello names no member, so that no release draws conclusions from it.
@@ -42,13 +42,4 @@ func (s *Stopped) IsCopy() bool {
 		return mux.CertifiedID(s.settings.Network, addr, port.DialTimeout()) == s.node
 	}
 	return h.Peer.DiskID == id.Name().Disk
-}
-
-// isClone reports whether the node has stopped because it has reached its original.
-func isClone(id *identity.File) bool {
-	if id == nil {
-		return false
-	}
-	fenced := id.FenceReason()
-	return fenced != nil && fenced.Reason == identity.Clone
 }

@@ -133,8 +133,8 @@ func (s *Stopped) prepareState() error {
 	return nil
 }
 
-// prepareIdentity restores a damaged name, withdraws a request to rejoin, and declares a clone to
-// be a copy. The lost name may be the only reason to burn keys, so a fence takes its place.
+// prepareIdentity restores a damaged name, and withdraws a request to rejoin. The lost name may be the only reason
+// to burn keys, so a fence takes its place.
 func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 	d := s.dir
 	if s.damage != nil && s.damage.name != nil {
@@ -149,9 +149,6 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 
 	if err := d.ID.WithdrawRejoin(); err != nil {
 		return fmt.Errorf("data directory: %w", err)
-	}
-	if s.copy == "" && isClone(d.ID) {
-		s.DeclareCopy()
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ func (s *Stopped) isAlone() bool { return len(s.members.Servers) == 1 && !s.wasJ
 
 // refuseClone returns an error for a directory that would replace its original.
 func refuseClone(id *identity.File) error {
-	if isClone(id) {
+	if id != nil && id.FenceReason().Has(identity.Clone) {
 		return fmt.Errorf("%w: %w", failure.ErrRefused, id.FenceReason())
 	}
 	return nil
