@@ -231,6 +231,7 @@ func TestOutcomes(t *testing.T) {
 		{a + `,"x":[{"ttl":1,"id":2}]}`, ignoring("x.ttl"), "1 " + a + "}\nnote"},
 		{"url,x\nhttps://a.test/,\"{\"\"ttl\"\":1}\"\n", ignoring("x.ttl"), "2 " + a + "}\nnote"},
 		{"url,title\nhttps://a.test/,\n", ignoring("titel"), "error: --ignore titel: the file has no such column, only url, title"},
+		{"url,title\nhttps://a.test/,\n", ignoring("a", "b"), "error: --ignore a: the file has no such column, only url, title; it also lacks b"},
 		{a + "}", mapping("slug", "alias"), "error: --map slug=alias: the file has no such column"},
 		{"https://a.test/\n", ignoring("x"), "error: --ignore x: the file has no named columns"},
 		{`{"reason":"x","url":"https://a.test/"}`, ignoring("ttl"), "1 " + a + "}\n"},

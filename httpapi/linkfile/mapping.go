@@ -120,7 +120,8 @@ func (m *mapping) checkNames() error {
 		return nil
 	}
 
-	option := m.missing[slices.Min(slices.Collect(maps.Keys(m.missing)))]
+	missing := slices.Sorted(maps.Keys(m.missing))
+	option := m.missing[missing[0]]
 	if len(m.tallies) == 0 {
 		return optionError(option, "the file has no named columns")
 	}
@@ -129,7 +130,15 @@ func (m *mapping) checkNames() error {
 	for _, t := range m.tallies {
 		names = append(names, t.Name)
 	}
-	return optionError(option, "the file has no such column, only %s", joinNames(names))
+	if len(missing) == 1 {
+		return optionError(option, "the file has no such column, only %s", joinNames(names))
+	}
+
+	var others []string
+	for _, name := range missing[1:] {
+		others = append(others, m.missing[name].Column)
+	}
+	return optionError(option, "the file has no such column, only %s; it also lacks %s", joinNames(names), joinNames(others))
 }
 
 // garbledKey matches the first column of an export for spreadsheets, if a program has read its byte

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -93,7 +94,8 @@ func (c *otlpClient) UploadTraces(ctx context.Context, spans []*tracepb.Resource
 	}
 
 	err := c.Client.UploadTraces(ctx, spans)
-	if err == nil {
+	// The library also returns an error if the collector accepts all spans, and only adds a remark.
+	if err == nil || strings.HasSuffix(err.Error(), "(0 spans rejected)") {
 		return nil
 	}
 

@@ -78,6 +78,7 @@ func TestTracesAreSentAgain(t *testing.T) {
 		"login page":           {answers: []int{302, 200}, tries: 1, logged: "302"},
 		"moved":                {answers: []int{308, 200}, tries: 2},
 		"accepts a part":       {answers: []int{200}, body: "\x0a\x07\x08\x03\x12\x03old", tries: 1, logged: "3 spans rejected"},
+		"adds a remark":        {answers: []int{200}, body: "\x0a\x05\x12\x03old", tries: 1},
 		"gone for ever":        {answers: []int{hangsUp}, least: 15, most: 60, logged: "EOF"},
 		"busy, the node stops": {answers: []int{503}, end: 2 * time.Second, least: 2, most: 2, logged: "503"},
 	} {

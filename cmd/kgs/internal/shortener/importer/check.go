@@ -20,7 +20,7 @@ var (
 	errOtherPassword = errors.New("an earlier import created this link with another password, " +
 		"or with other punctuation at the end of its URL; " + adviceMismatch)
 	errOtherValues = errors.New("an earlier import created this link with other values: " +
-		"the punctuation at the end of its URL, or its limits, owner or visits; " + adviceMismatch)
+		"the punctuation at the end of its URL, or its tags, creation date, limits, owner or visits; " + adviceMismatch)
 )
 
 // adviceMismatch does not advise --anew for the whole file, which would double all other rows. Nor does
