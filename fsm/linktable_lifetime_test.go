@@ -60,6 +60,18 @@ func TestANewVisitLimitRestartsTheCount(t *testing.T) {
 	}
 }
 
+// An admin has removed the limit of a one-time link by mistake, and restores the link from a backup.
+func TestARestoredVisitLimitKeepsTheCount(t *testing.T) {
+	d := newDriver(t)
+	d.ok(limited("a", &pb.Link{MaxVisits: 1}))
+	d.ok(visit("a"))
+	d.ok(limitVisits("a", 0))
+
+	restore := limitVisits("a", 1)
+	restore.GetUpdateLink().AllowExpired = true
+	check.Equal(t, d.ok(restore).Link.Visits, uint64(1))
+}
+
 // A visit whose response was lost counts once.
 func TestARepeatedVisitCountsOnce(t *testing.T) {
 	d := newDriver(t)

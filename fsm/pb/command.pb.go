@@ -2599,7 +2599,8 @@ type UpdateLink struct {
 	PasswordHash *string `protobuf:"bytes,92,opt,name=password_hash,json=passwordHash,proto3,oneof" json:"password_hash,omitempty"`
 	// The command is refused if the link has another version.
 	IfVersion *uint64 `protobuf:"varint,70,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
-	// Like a new link with a history, the link may have expired, as long as it would still be kept.
+	// Like a new link with a history, the link may have expired, as long as it would still be kept. It also keeps
+	// its count of visits if it gets a visit limit back.
 	AllowExpired  bool `protobuf:"varint,100,opt,name=allow_expired,json=allowExpired,proto3" json:"allow_expired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -477,7 +477,7 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	if m.since(5) {
 		link.Version++
 	}
-	if m.since(20) && old.MaxVisits == 0 && op.GetMaxVisits() != 0 {
+	if m.since(20) && old.MaxVisits == 0 && op.GetMaxVisits() != 0 && !op.AllowExpired {
 		link.Visits = 0
 	}
 

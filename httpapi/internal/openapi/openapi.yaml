@@ -2665,7 +2665,7 @@ components:
       properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, paused: *paused, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
         if_version: {type: integer, format: int64, minimum: 0, description: *ifVersion},
-        allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links.'},
+        allow_expired: {type: boolean, description: '`expires_at` can be in the past, as far as the cluster keeps expired links. A link that gets `max_visits` again keeps its count of visits.'},
         restore: {type: boolean, description: 'Only for an admin. It says that the link had these values before, so kgs accepts values that it refuses for a new link, such as a target at the address of a node. A target can never be the short URL of the link itself.'}}
     Link:
       type: object

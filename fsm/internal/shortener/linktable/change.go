@@ -34,8 +34,11 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	if t.tx.Uses(cmdset.LinkVersions) {
 		link.Version++
 	}
-	if old.MaxVisits == 0 && link.MaxVisits != 0 && t.tx.Uses(cmdset.RestartedVisits) {
-		link.Visits = 0 // they counted towards a limit that was removed
+
+	// The visits counted towards a limit that was removed. A restore puts that same limit back, so it keeps them:
+	// otherwise a one-time link would work a second time.
+	if old.MaxVisits == 0 && link.MaxVisits != 0 && !op.AllowExpired && t.tx.Uses(cmdset.RestartedVisits) {
+		link.Visits = 0
 	}
 
 	t.attribute(link, op)
