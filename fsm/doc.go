@@ -48,4 +48,37 @@
 // Package keyspace has the arithmetic of keys, and package refmodel a second, plain
 // implementation of all commands against which the tests compare this one. [Raft] is the only
 // type that knows package raft.
+//
+// # Adding a command
+//
+// A command is a write that goes through the raft log. For a small example of steps 1 to 5, run git grep
+// DeleteVisits. Paths start at the root of the repository.
+//
+//  1. Define the command, and the rows that it stores, in fsm/pb/*.proto. Then run make proto.
+//  2. Name the command set that introduces the command: add a constant in fsm/cmdset, and a case in Needs in
+//     fsm/version.go. docs/CONTRIBUTING.md says when you need a new command set.
+//  3. Apply the command in the package in fsm/internal that owns the affected table, and add a case in execute
+//     in fsm/apply.go.
+//  4. Let a node propose the command: add a method to cluster.Node, and to the interface Node of the handler's
+//     package. If the feature needs background work, start that in cluster/parts.go.
+//  5. Add the HTTP route: a handler in httpapi/internal, and a line in httpapi/routes.go with the role that a
+//     caller needs and the route's cost. Describe the route in httpapi/internal/openapi/openapi.yaml.
+//  6. Add the feature to httpapi/client, to a subcommand in cmd/kgs, and to the web UI in
+//     httpapi/internal/ui/static. If the feature concerns keys or links, also add it to httpapi/typescript,
+//     httpapi/python and test/real/clients.
+//  7. Test the command. Give it the same effect in the reference model test/refmodel. In
+//     fsm/world_commands_test.go, add random commands that set every field (TestEveryFieldAgainstModel checks
+//     that). In test/sim, add a simulated user who sends the command.
+//
+// Some commands need more:
+//
+//   - If the command is slower to apply than creating a link, add a case in [Work], which estimates how long a
+//     command takes.
+//   - If it changes nothing that a client would miss after a loss, such as maintenance, exclude it in [IsChange].
+//   - If it uses a new table, add a name in store/table.go, and an entry in fsm/internal/schema/fate.go that says
+//     whether a restore replaces, keeps or drops the table. If a restore must do anything else with the table, add
+//     a rule in fsm/internal/admin/restore/rules.go.
+//   - If it can be refused for a new reason, follow the steps in fsm/internal/refusal/doc.go.
+//   - If it must work before kgs cluster init, add a case in NeedsInit, both in fsm/founding.go and in
+//     httpapi/internal/router/route.go.
 package fsm

@@ -97,6 +97,11 @@ func stormRows() (rows []stormRow) {
 // arriving at half of the capacity while a fault comes and goes. From recoveryTime after its end,
 // hardly any call may fail or be slow, and a lost leader must not fail any call at all.
 // KGS_BENCH_MAX_CALLS replaces the limit of each row's clients; their default is 1024.
+//
+// The faults are a lost leader, a stall, a lost majority and a burst of requests. The limits in
+// docs/reference/nodes.md were measured with the nodes and clients sharing two cores, where the TypeScript
+// clients reach only a quarter of the nodes' capacity. After a lost leader or a burst, four Go clients without
+// TLS also recover with the default limit.
 func TestP9_Storms(t *testing.T) {
 	if os.Getenv("KGS_BENCH_OVERLOAD") == "" {
 		t.Skip("make bench-overload runs this")
