@@ -14,43 +14,47 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// This file decides whether a node that rejoins its cluster must report its keys and voucher codes. The cluster
-// burns the reported keys: it marks them as used for good.
+// This file decides whether a node that rejoins its cluster must report the keys and voucher codes in its old data
+// directory. The cluster burns the reported keys: it marks them as used for good.
 //
-// Invariant: if a readable data directory has served apart from its cluster, as in a split brain, it reports
-// before it is set aside. Otherwise the cluster would issue the same keys again.
+// Invariant: if a node has served apart from its cluster, as in a split brain, and its data directory is readable,
+// the node reports before it moves that directory aside. Otherwise the cluster would issue the same keys again.
 //
-// A needless report can burn keys that have since been returned to the cluster. So the node first compares the
-// directory's log with the leader's log:
+// A needless report does harm, because it can burn keys that callers have since returned to the cluster. So the
+// node first compares its old log with the leader's log:
 //
-//   - If the leader has the directory's last entry, it has all earlier ones too. Nothing is reported.
-//   - If the leader has another entry in place of a committed one, the directory was apart.
+//   - If the leader has the old log's last entry, the leader has all earlier entries too. The node reports nothing.
+//   - If the leader has a different entry at the index of a committed entry of the old log, the node has served
+//     apart, and reports.
 //
-// The first rule holds only if the directory's log contains a single history. So a node stops before a leader
-// overwrites an entry that the node has applied (raftnet/fork.go). But if two histories have each elected a
-// leader in the same term, raft cannot tell them apart, and appends one history to the other. The node's state
-// then differs from the leader's, so a directory whose state diverges always reports. A leader's snapshot can
-// still replace a history unnoticed.
+// The first rule assumes that the old log does not mix entries from both sides of a split brain. To keep the sides
+// from mixing, a node stops before a leader overwrites an entry that the node has applied (raftnet/fork.go). But if
+// both sides have elected a leader in the same term, raft cannot tell their entries apart, and appends one side's
+// entries to the other's. The node's state then differs from the leader's, so a node with a diverged state always
+// reports. One case remains undetected: a leader's snapshot can replace the other side's entries.
 //
-// Sometimes neither rule applies: the leader has truncated that part of its log, or the directory's last entries
-// may never have been committed. The directory then reports in these cases:
+// Sometimes neither rule applies: the leader has truncated that part of its log, or the old log's last entries may
+// never have been committed. The node then reports in these cases:
 //
 //   - The node lost a split brain, it was stopped because of a stale copy of a data directory, or an admin used
 //     --force.
-//   - A majority of the voters that the directory lists no longer run in the cluster, so they could have served
-//     on their own. That holds for a copy of n1 from the time when n1 was the only voter, but not for one
-//     follower of three.
+//   - A majority of the voters in the old member list no longer run in the cluster, so they could have served on
+//     their own. That holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of
+//     three.
 //
-// So a stale copy that never served may report too, because its terms and its voters cannot prove that it has
-// nothing to report. After a majority was rolled back, an intact follower can look just like such a copy, and
-// only that follower knows the keys that were issued before the rollback.
+// So a node that was started from a stale copy may report although it never served. That cannot be avoided, because
+// its terms and its member list do not prove that it has nothing to report. After a majority was rolled back, an
+// intact follower can look just the same, and only that follower knows the keys that were issued before the
+// rollback.
 //
 // Here is an example of a needless report. A caller takes 50,000 keys, an admin takes a snapshot of a follower's
 // VM, and the caller returns the keys. If the follower later rejoins from that snapshot and reports, the cluster
-// can burn all 50,000. Such a report suspends the redemption of voucher codes only if the cluster once lost over
-// 10,000 of the directory's redemptions, and an admin repeated them. The report has only the newest 10,000, and
-// the repeated ones have other timestamps. So the cluster recognizes none of them, and assumes that it lacks older
-// redemptions (codes.Reader.Lacks).
+// can burn all 50,000.
+//
+// In one rare case, a needless report also makes the cluster suspend the redemption of voucher codes. A report
+// lists only the newest 10,000 redemptions. Suppose that the cluster once lost more than that, and an admin
+// repeated them. The repeated redemptions have new timestamps, so the cluster recognizes none in the report, and
+// assumes that it lacks older ones too (codes.Reader.Lacks).
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

@@ -18,12 +18,13 @@ func (s *Stopped) DeclareCopy() (cluster string) {
 	return s.copy
 }
 
-// IsCopy reports whether this data directory is a copy of a running node's directory. That is so if the original
-// answers at the node's address now. If the node at that address requires TLS, IsCopy can only check that its
-// certificate has the same node id.
+// IsCopy reports whether this data directory is a copy of a running node's directory. To find out, IsCopy dials the
+// node's address, and checks whether the original node answers there. If the answering node requires TLS, IsCopy
+// can only check that its certificate has the same node id.
 //
-// It is not enough that the node found its original running at its last start. The original may have been lost
-// since. The copy is then the survivor, and its recovery must suspend the small key spaces.
+// IsCopy does not rely on what the node saw at its last start, because the original may have been lost since. This
+// directory is then the survivor of a real loss. Its recovery must suspend the small key spaces, which the recovery
+// of a mere copy does not do (see Recover).
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })

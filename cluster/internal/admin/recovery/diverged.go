@@ -10,12 +10,12 @@ import (
 
 // This file recovers a node that stops because its state differs from the leader's.
 //
-// Each log entry has a hash of the leader's state, and a node whose own hash differs stops. So if the leader's
-// state goes wrong, all intact nodes stop, and the same entries stop them again at every start. Those entries
-// would also stop each node that joins later and applies the log.
+// A leader writes a hash of its state into its log entries, and a node whose own hash differs stops. So if the
+// leader's state is the corrupt one, all intact nodes stop, and the same entries stop them again at every start.
+// These entries would also stop each node that joins later and applies the log.
 //
-// The commands in the entries are intact, and were acknowledged. So the recovery only repairs the log: the node
-// keeps its state and all entries, but removes the hashes from the entries.
+// Only the hashes are wrong: the commands in the entries are intact, and were acknowledged. So the recovery keeps
+// the node's state and all entries, and only removes the hashes from the entries.
 
 // findDivergence returns the error with which the node would stop at one of the entries that it
 // has not applied yet, or nil. It changes nothing.
@@ -33,11 +33,14 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 	return d.plan.DropChecks()
 }
 
-// isOutvoted reports whether this node's state is probably wrong: most voters stopped because their states
-// differed from the leader's, while this node kept running.
+// isOutvoted reports whether this node's state is probably corrupt. The evidence is a record in the node's stable
+// store: most voters stopped because their states differed from the leader's, while this node kept running.
 //
-// The result is false if the log has an entry of a later term, which shows that the cluster has worked since. It
-// is also false if this node has diverged from the leader too, even if it heard of the other voters' stops first.
+// The record does not count in two cases:
+//
+//   - The log has an entry of a later term, which shows that the cluster has worked since.
+//   - This node's state differs from the leader's too. The node may just have heard of the other voters' stops
+//     before it noticed its own difference.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

@@ -15,18 +15,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file finds the fork: the point at which the history of a reporting node split from the cluster's history.
-// The node's report of issued keys should leave out the leases from before the fork. The cluster already knows
-// those leases. If they were reported, the cluster would burn their keys when a caller returns them.
+// This file finds the fork: the point at which a node's log split from its cluster's log, as in a split brain. Such
+// a node reports its leases (batches of keys that a leader reserved), and the cluster burns their keys: it marks
+// them as used for good. The report should leave out the leases from before the fork, which the cluster already
+// knows. Otherwise a caller could no longer return keys of these leases for reuse.
 //
-// The log index of a recovery does not tell where the fork is, because the lost nodes may have come back from
-// stale copies. So the node sends the cluster a sample of its leases. If the cluster has one of these leases, the
-// cluster has applied the same log entry, and all earlier entries too.
+// After a recovery, its log index does not tell where the fork is, because the nodes that it left behind may have
+// been restarted from stale copies. So the node sends the cluster a sample of its leases. If the cluster has one of
+// these leases, the cluster has applied the same log entry, and all earlier entries too.
 //
-// This test can be wrong. While the replicated clock is ahead of the real time, it stands still, so two histories
-// can write equal leases. For example, a node and its stale copy both lease from position 1,000 in entry 20, at
-// the same frozen time. The report then leaves that lease out. Jumps (a random start for a leader's first lease)
-// make equal leases unlikely.
+// This test is wrong if both sides write identical leases by chance. That is possible while the replicated clock is
+// ahead of the real time, because all entries then get the same timestamp. For example, a node and its stale copy
+// both lease from key number 1,000 in entry 20, with the same timestamp. The report then leaves that lease out.
+// Identical leases are unlikely, because a leader starts its first lease at a random place.
 //
 // Some leases from before the fork must be reported anyway. For example, a caller takes keys with an idempotency
 // key before the fork, and later returns them to the cluster. A stale copy still has the stored answer, and hands
@@ -57,12 +58,16 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
 }
 
-// findReplays returns a function that reports whether the node may have handed out a lease's keys again after the
-// fork, by replaying a stored answer to a retried request.
+// findReplays returns a function that reports whether this node may have handed out the keys of an old lease again
+// after the fork. That happens if a client retries a request with an idempotency key, and the node replays its
+// stored answer.
 //
-// Only a direct lease (a lease for a single request) has a stored answer, and the answer is kept only for
-// fsm.IdempotencyKept. Each replay also leaves a lease command with an idempotency key in the log. So if the log
-// since the fork has no such command for a key space, nothing was replayed in that key space.
+// A replay is possible only if both of these hold:
+//
+//   - The answer was still stored at the fork. Only a direct lease (a lease for a single request) has a stored
+//     answer, which is kept for fsm.IdempotencyKept.
+//   - The log since the fork has a lease command with an idempotency key for the same key space, because each
+//     replay leaves such a command. If a part of that log is unreadable, findReplays assumes that there is one.
 func (s *Stopped) findReplays(past commonPast) func(tier *pb.Keyspace, used *pb.Used) bool {
 	var newest *pb.Used // the fork is no earlier than this lease
 	for _, lease := range past {

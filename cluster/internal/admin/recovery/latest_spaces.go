@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// latestSpaces returns the key spaces as a recovery will find them. After a crash, the state on
-// disk may lack many leases that the log has. If a damaged log cannot be applied, the state's
-// key spaces are the best estimate.
+// latestSpaces returns the key spaces as they will be once a recovery has applied the whole log. The state on disk
+// is not enough, because after a crash it may lack the effects of many log entries. If the log is damaged and
+// cannot be applied, latestSpaces falls back to the key spaces in that state.
 func (s *Stopped) latestSpaces() []*pb.Keyspace {
 	rows, err := s.dir.Machine.KeyspacesAfter(s.unapplied())
 	if err != nil || len(rows) == 0 {

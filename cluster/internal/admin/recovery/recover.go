@@ -23,11 +23,13 @@ import (
 //     suspends the small key spaces (under ten billion keys), which then issue no keys until an admin resumes
 //     them.
 //
-// A crash leaves both entries or none. If both are there, the next Open records the recovery in the identity
-// file. If a repair of damage or the recovery of a copy is interrupted, it must be repeated.
+// A crash leaves both entries or neither. If both are there, the next Open completes the recovery by recording it
+// in the identity file. But an interrupted Recover must be repeated if it was repairing damage or recovering a
+// copy.
 //
-// floors may give a floor for each key space: a position below which all unused keys are burned. If a floor is
-// given, this node wins a later split brain against every node that the recovery leaves behind.
+// floors may give a floor for each key space: a position (key number) below which all unused keys are burned. A
+// floor also decides a later split brain: if the nodes that the recovery left behind run again, they lose against
+// this node.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member, has lost no entry, and
 // gets no floor, that repair is all that Recover does.
@@ -153,11 +155,12 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 	return nil
 }
 
-// recoveryEntry returns the encoded entry with the command RecoverCluster. It replays the log
-// first, because the entry names the index and the hash of the state.
+// recoveryEntry returns the encoded log entry with the command RecoverCluster. It first applies the log to the
+// state, because the entry must contain the state's index and hash.
 //
-// The command also switches the cluster to this release's command set. The entry names that command set, so
-// that an older release stops at the entry, instead of switching without the steps of the upgrade.
+// The command also switches the cluster to this release's command set (the version of the log's commands). The
+// entry is marked as needing that command set, so an older release stops at the entry. Otherwise the older release
+// would make the switch without running the upgrade steps of the new set.
 func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, error) {
 	d := s.dir
 	row := &pb.Node{

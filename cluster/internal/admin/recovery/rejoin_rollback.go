@@ -8,9 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
-// If the data directories of a majority are rolled back, those nodes form a working cluster, and the node
-// that has kept its data looks like the odd one out. An admin may then let that node rejoin, which would
-// discard the only good copy. So a node that rejoins still checks its peers for stale copies.
+// This file keeps a node from rejoining a cluster whose members were rolled back to stale copies of their data. For
+// example, n1 and n2 are restored from old VM snapshots. They form a working cluster, so the intact n3 looks like
+// the faulty node. If an admin now let n3 rejoin, that would discard the only good copy of the data.
 
 // viewOf returns what the node knows about a peer's data directory. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.

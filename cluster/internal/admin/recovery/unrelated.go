@@ -10,12 +10,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A report lists keys by their numbers, and a cluster's secret decides which key has which number. A node that
-// founded its own cluster has another secret, unless one of the two clusters restored a backup of the other.
+// This file detects a report of issued keys that the cluster cannot use. A report lists keys by their numbers, and
+// a cluster's secret decides which key has which number. If the reporting node had founded a separate cluster, its
+// secret differs, and the numbers stand for other keys. The exception is that one of the two clusters restored a
+// backup of the other.
 //
-// For example, n1 starts with an empty data directory, founds a cluster, creates the key space "orders", and
-// issues keys. Its real cluster has "orders" too, but numbers the same keys differently. So that cluster cannot
-// burn n1's keys (mark them as used), and would issue them again. An admin must exclude them.
+// For example, n1 starts with an empty data directory, founds a cluster, creates the key space "orders", and issues
+// keys. The cluster that n1 really belongs to has "orders" too, but numbers the keys differently. So that cluster
+// cannot burn n1's keys (mark them as used), and would issue them again. An admin must prevent that with kgs keys
+// exclude.
 //
 // Test: TestP1_ASecondFounderWarnsOfItsKeys in test/cluster/membership.
 

@@ -169,12 +169,12 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	return a.show(path, text)
 }
 
-// acceptRequest generates a token for the operator's request, writes it to the file pending, and returns it. It
-// returns "" if the operator has withdrawn the request.
+// acceptRequest generates the admin token that the operator has requested, writes it to the file at the path
+// pending, and returns it. It returns "" if the operator has withdrawn the request.
 //
-// acceptRequest waits for a leader first, so that a request that is withdrawn during an outage certainly creates
-// no token. Once the file exists, the operator can only be told that the outcome is unknown, because the write of
-// the token waits for the next leader.
+// acceptRequest waits for a leader before it writes the file. Once the file exists, the token may be created
+// whenever a leader appears, so an operator who withdraws the request cannot know the outcome. Because of the wait,
+// a request that is made and withdrawn during an outage certainly creates no token.
 func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
 	if err := a.catchUp(ctx); err != nil {
 		return "", err

@@ -58,11 +58,14 @@ func (c *Checker) AuthenticateChange(ctx context.Context, token string) (fsm.Bea
 	return c.Authenticate(ctx, token)
 }
 
-// Required reports whether requests need a token. Set change if the request changes something.
+// Required reports whether requests need a token. Set change to true for a request that writes, and to false for a
+// read.
 //
-// The cluster may have begun to require tokens while this node was down, so the node catches up after its start.
-// For a read, it normally waits only briefly (awaitRecent). Catching up once is enough, because the cluster
-// cannot begin to require tokens while this member runs without requiring them.
+// The cluster may have begun to require tokens while this node was down. So after the node's start, a write waits
+// until the node has caught up with the leader. A read normally waits only briefly (awaitRecent).
+//
+// The node has to catch up only once. The cluster begins to require tokens only if every member is set to require
+// them, and a running member's setting cannot change.
 func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if c.KnownRequired() {
 		return true, nil

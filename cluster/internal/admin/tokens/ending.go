@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// noticePeriod is how long before a token's expiry the admin is warned. The warning also lasts this long
-	// after the expiry, so that it does not disappear just when requests begin to fail. It disappears earlier
-	// if somebody creates a token or signs in, because the state machine then deletes expired tokens.
+	// noticePeriod is how long before a token's expiry the admin is warned. The warning stays for the same time
+	// after the expiry, so that it does not disappear just when requests begin to fail. The warning ends earlier if
+	// the expired token is deleted, which happens whenever somebody creates a token or signs in.
 	noticePeriod = 7 * 24 * time.Hour
 	// minLifetime is the shortest lifetime of a token that gets a warning. A token with a shorter lifetime is
 	// probably meant to expire.
