@@ -91,10 +91,11 @@ func (d *Disks) Refusal() error {
 	return nil
 }
 
-// CheckSpace returns an error if this node's disk is completely full, so that its log cannot store an entry. The
-// leader must check before it writes, because a failed write would make raft give up leadership. The error is
-// ErrDiskFull once the leader knows that no majority of the voters has space. Otherwise it is ErrNotLeader, so
-// that the caller retries, because another node may take over.
+// CheckSpace returns an error if this node's disk is so full that its log cannot store an entry. The leader must
+// check before it writes, because a failed write would make raft give up leadership.
+//
+// Normally the error is ErrNotLeader, which makes the caller retry, because a node with free space may take over.
+// Once the leader knows that no majority of the voters has space, the error is ErrDiskFull.
 func (d *Disks) CheckSpace() error {
 	if _, completelyFull := d.cfg.Disk.Fullness(); completelyFull {
 		return cmp.Or(d.Refusal(), failure.ErrNotLeader)

@@ -15,11 +15,13 @@
 //   - Divergence reports members whose state differs from the leader's.
 //   - Ports reports members that accept no new connections.
 //
-// The cluster's status judges a node differently than the readiness probe does. In the status, a short
-// election makes no node unhealthy. But a node is unhealthy there while it shuts down, or if the node that
-// reports the status cannot reach it. If two followers cannot reach each other, one of them is unhealthy. A
-// disk write that takes over a second makes a node unhealthy for the length of the stall timeout, because an
-// election would wait too long for that node's vote.
+// The cluster's status judges a node differently than the readiness probe does. In the status:
+//
+//   - A short election makes no node unhealthy.
+//   - A node is unhealthy while it shuts down, or if the node that reports the status cannot reach it.
+//   - If two followers cannot reach each other, one of the two is unhealthy.
+//   - After a disk write that took over a second, a node is unhealthy for the length of the stall timeout, because
+//     an election would wait too long for that node's vote.
 package health
 
 import (

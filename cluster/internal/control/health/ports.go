@@ -32,8 +32,8 @@ const (
 // after four failures in a row, which takes up to 10 s, and as open again after one success. While the port is
 // closed, the cluster's status shows the member as unhealthy, unless only read replicas fail to connect.
 //
-// The probes of package lifecycle cannot detect a closed port. An idle cluster sends no such probes, and their
-// handshake also fails if the member is only busy.
+// The handshakes with which package lifecycle probes the members cannot replace this check. An idle cluster makes
+// no such handshakes, and a handshake also fails if the member is only busy.
 type Ports struct {
 	Self   raft.ServerID
 	Peers  *peers.Poller

@@ -27,9 +27,9 @@ const (
 
 var errOtherProcess = errors.New("another process answers with the leader's id; stop that process")
 
-// Reachability finds out which voters this node can call. Raft only shows that the leader can call
-// the others. But requests need the opposite direction, and the next election needs the connections
-// between followers.
+// Reachability finds out to which voters this node can send RPCs. Raft's own traffic only shows that the leader
+// reaches its followers. But a follower must also reach the leader, to forward requests, and must reach the other
+// followers, for the next election.
 type Reachability struct {
 	Self      raft.ServerID
 	Heartbeat time.Duration // raft's heartbeat timeout

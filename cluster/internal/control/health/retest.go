@@ -36,10 +36,13 @@ func RetestLogs(ctx context.Context, poller *peers.Poller, r *raft.Raft, futures
 // waitingPolls counts, for each faulty member, the polls at which that member needed an entry.
 type waitingPolls map[raft.ServerID]uint
 
-// isRetestDue records the result of one poll of the members, and reports whether the leader should append a
-// barrier to test a member's log. It backs off exponentially: a barrier is due at the 1st, 2nd, 4th, 8th poll
-// that finds the member in need of an entry, and so on. Otherwise a lasting fault would fill an idle log with
-// barriers, and each linearizable read would have to search past all of them.
+// isRetestDue reports whether the leader should append a barrier (an empty log entry), so that a member with a
+// fault can show that it can write its log again. Call it once after each poll of the members. last is the leader's
+// last log index.
+//
+// isRetestDue counts the polls at which each member needed such an entry, and returns true at the 1st, 2nd, 4th,
+// 8th and so on. Without this backoff, a lasting fault would fill an idle log with barriers, and each linearizable
+// read would have to search past all of them.
 func (w *waitingPolls) isRetestDue(members []peers.Member, last uint64) bool {
 	next := waitingPolls{}
 	isDue := false

@@ -65,12 +65,12 @@ func (m *Monitor) CommitStall() time.Duration {
 	return 0
 }
 
-// watchStart sets m.stranded if this node has found no majority for a while since its start. The node then no
-// longer counts as starting, and serves redirects from the state on its disk, because it may be the last node
-// that can.
+// watchStart notices when a starting node has found no majority for a while, and then sets m.stranded. A stranded
+// node no longer counts as starting. It serves redirects from the state on its disk, because it may be the last
+// node that is left to serve them.
 //
-// A node does not count as stranded if the cluster may be working without it, for example because its own
-// settings are wrong. Otherwise that node would look ready, and a rolling update would go on to the next node.
+// A node is not stranded if the cluster may be working without it, for example because the node's own settings are
+// wrong. Otherwise that node would look ready, and a rolling update would go on to the next node.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	// Such a node cannot redirect, with or without a majority.
 	if why := m.whyUnmigrated(); why != "" {

@@ -24,9 +24,9 @@ import (
 //   - All other initial nodes are new, and have the same list of initial nodes.
 //   - It has waited for one heartbeat timeout, and no existing cluster has dialed it.
 //
-// If the cluster exists, an initial node joins it. That holds even if the node's list of initial nodes differs,
-// because the members keep their old lists until they restart. If the node was a member before, the members
-// refuse it until an admin has removed or replaced that member.
+// If the cluster already exists, an empty initial node joins it instead. The node joins even if its list of initial
+// nodes differs from the members' lists, because the members keep their old lists until they restart. If the node
+// was a member before, the cluster refuses it until an admin has removed or replaced that member.
 
 // stepNew bootstraps the cluster, or finds that it exists. It returns an error if the settings rule
 // out both.
@@ -162,9 +162,9 @@ func (l *Loop) isExpected(self identity.Hello, h identity.Handshake) bool {
 	return isEmptyInitial && isDialedAsMember && fitsList
 }
 
-// hasBootstrappedAgain reports whether this node has bootstrapped a single-node cluster by mistake. The sign is a
-// handshake h in which another cluster has dialed this node as one of its members. This node must then have
-// started without its data, and bootstrapped before its real cluster could reach it.
+// hasBootstrappedAgain reports whether this node has founded a single-node cluster by mistake. That happens if a
+// member starts without its data, and bootstraps before its real cluster reaches it. The mistake shows in the
+// handshake h: a node of another cluster has dialed this node, and expects it to be a member of that cluster.
 func (l *Loop) hasBootstrappedAgain(self identity.Hello, f Facts, h identity.Handshake) bool {
 	hasBootstrappedAlone := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
 

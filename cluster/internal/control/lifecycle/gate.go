@@ -6,13 +6,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// This file keeps a starting node out of raft until it has probed its peers. A node that runs on a stale copy of
-// its data directory must not vote, and the loser of a split brain must not serve. But only its peers can tell
-// the node that it is stale or has lost.
+// This file keeps a starting node out of raft until it has probed its peers, that is, tried a handshake with each.
+// A node that runs on a stale copy of its data directory must not vote, and the loser of a split brain must not
+// serve. The node cannot detect either case by itself, and learns of it only from its peers.
 
-// allowRaftIfProbed lets the node take part in raft once it has probed all peers that could refuse it. If a peer
-// does not answer, the node normally waits no longer than raft itself would. The exception is a node that is
-// about to lead alone for the first time after a recovery: it waits until all its probes have finished.
+// allowRaftIfProbed lets a starting node take part in raft once it has tried a handshake (a probe) with every peer
+// that could refuse it.
+//
+// If a peer does not answer, the node normally waits no longer than raft itself would. But a node that has not led
+// since its recovery waits until all probes have finished, because it is about to lead alone.
 func (l *Loop) allowRaftIfProbed() {
 	if isClosed(l.raftAllowed) {
 		return

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// waitsForInit is appended to a node's list of initial nodes if the new cluster is to issue no keys until an
-// admin initializes it; see FoundingTerms.
+// waitsForInit is a suffix for the list of initial nodes, which all founders of a cluster compare; see
+// FoundingTerms. A node adds the suffix if the new cluster must issue no keys until an admin initializes it.
 //
-// Such a node must not found a cluster with a node of release 0.13.0, which would issue keys at once if it led
-// first. The suffix prevents that: 0.13.0 compares only the lists, refuses if they differ, and prints both, so
-// the admin sees this text.
+// Release 0.13.0 does not know that rule, and would issue keys at once if it led first. The suffix keeps such a
+// node out: 0.13.0 refuses to found a cluster if the lists differ. It also prints both lists, so the admin sees
+// this text.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"
 
 // FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.

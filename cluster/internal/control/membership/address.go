@@ -89,11 +89,12 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 	return at, nil
 }
 
-// vacate frees the address to which a member wants to move, if raft's configuration still gives that address to
-// another member that is known to have left it. The other member gets a placeholder as its address.
+// vacate frees an address so that the member in r can move there. It is needed if raft's configuration still gives
+// that address to another member, which is known to have left it. vacate replaces the other member's address with a
+// placeholder.
 //
-// Raft allows no address twice. So if n1 and n2 have swapped addresses, each would otherwise wait forever for the
-// other to move first.
+// Raft does not allow two members with the same address. So without vacate, if n1 and n2 swapped addresses, each
+// would wait forever for the other to move first.
 func (m *Manager) vacate(ctx context.Context, r *clusterpb.JoinRequest) error {
 	return m.changeAlone(ctx, func() (func(uint64) error, error) {
 		servers, err := m.cfg.Peers.Servers(peers.All)

@@ -17,9 +17,9 @@ const (
 	deadTimeout = 15 * time.Second // of one removal
 )
 
-// RemoveDead removes members that have not answered for the given time, one at a time. It
-// counts failed probes instead of elapsed time, so that a new or paused leader does not remove
-// a healthy member.
+// RemoveDead removes members that have not answered for the duration after, one member at a time. It measures that
+// duration by counting unanswered polls, not with a clock. Otherwise a leader that was just elected, or whose
+// process was paused, could remove a healthy member.
 func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 	missed := map[raft.ServerID]time.Duration{}
 	cancelable.Sleep(ctx, deadTick) // each probe stands for the time before it

@@ -19,10 +19,11 @@ import (
 )
 
 // This file lets a member finish its requests before it is removed. A node acknowledges a write only after it has
-// applied that write, and a removed node receives no more log entries. So the node's requests in flight would
-// never finish. The leader therefore first asks the member to drain its requests, and removes the member
-// afterwards. The member answers every few seconds even while it is still draining, so that the leader can wait
-// long for a busy member, but not for a dead one.
+// applied that write, and a removed node receives no more log entries. So the node's requests in flight would never
+// finish. The leader therefore first asks the member to drain its requests, and removes the member afterwards.
+//
+// While the member drains, it answers the leader every few seconds. So the leader can tell a busy member, which is
+// worth a long wait, from a dead one.
 const (
 	// leaveTimeout is how long the leader waits for a member that is silent, or refuses.
 	leaveTimeout = 3 * time.Second

@@ -16,14 +16,14 @@ import (
 )
 
 // This file finds and corrects nodes that have a wrong member list (raft configuration). Up to release 0.11.0,
-// installing a snapshot could take a node back to an outdated list, which then entered the node's own snapshots.
-// Such a node looks healthy, but may mistake a minority for a majority. So the leader compares the members' lists
-// with its own, before its first membership change and every five seconds. In addition, no node installs a
-// snapshot whose list is older than a list that the node knows to be committed.
+// installing a snapshot could give a node an outdated list, which the node then copied into its own snapshots. Such
+// a node looks healthy, but may mistake a minority for a majority. So the leader compares the members' lists with
+// its own, before its first membership change and every five seconds. In addition, a node refuses a snapshot whose
+// list is older than a list that the node knows to be committed.
 //
 // To correct a follower, the leader writes its own list to the log again, because raft adopts every list that it
-// stores. If the leader's own list is the wrong one, the leader must not write it. That leader stops instead, and
-// the next leader corrects its list.
+// stores. If the leader finds that its own list is the wrong one, it stops instead, and the next leader corrects
+// that node.
 
 // listTick is how often the leader compares the member lists.
 const listTick = 5 * time.Second

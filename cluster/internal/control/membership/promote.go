@@ -29,12 +29,14 @@ type applicant struct {
 	good int    // number of successful checks in a row
 }
 
-// Promote turns non-voters into voters once they have caught up and stay healthy. It checks each node's status as
-// soon as that node answers. If it waited for slower members first, a busy leader would meanwhile get more than
-// promoteLag ahead, and the node would seem to lag.
+// Promote turns non-voters into voters once they have caught up and stay healthy.
 //
-// A node with a wrong clock is not promoted until its clock is corrected. While a voter is down, however, the
-// node may find out that its clock is wrong only after its promotion.
+// Promote asks the non-voters one by one, and compares each node's progress with the leader's as soon as that node
+// answers. If Promote collected all answers first, a busy leader would advance by more than promoteLag while it
+// waits for the slowest answer. A node that has caught up would then seem to lag.
+//
+// A node that knows that its clock is wrong is not promoted until the clock is corrected. While a voter is down,
+// however, the node may notice its wrong clock only after its promotion.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
 	for range pace.Ticks(ctx, promoteTick) {

@@ -13,9 +13,11 @@ import (
 )
 
 // This file removes strays: nodes whose join or removal stopped halfway. A join and a removal each take two log
-// entries: one for raft's configuration, and one for the table of nodes. If only one of the two is committed, the
-// table lists a node that raft does not. If that node has no log, it can still ask to join. But if it has a log,
-// it is a stray: it believes that it is a member, and would wait for a leader forever.
+// entries: one for raft's configuration, and one for the state's table of nodes. If only one entry is committed,
+// the table lists a node that is not in raft's configuration.
+//
+// Such a node is a stray only if it has a log. It then believes that it is a member, and would wait for a leader
+// forever. A node without a log simply asks to join again.
 
 // A stray is removed after strayChecks checks in a row. Until then, a retry of the request may
 // finish the change.

@@ -16,9 +16,10 @@ import (
 )
 
 // This file makes a sick leader resign, for example if its disk hangs. Such a leader keeps sending heartbeats, so
-// the followers never start an election. It cannot use raft's leadership transfer either, because that needs the
-// log and raft's main loop, which may be what hangs. So the leader stops its heartbeats, and asks a voter to
-// start an election. Like any deposed leader, it then returns its buffered keys through the new leader.
+// the followers never start an election. Raft's leadership transfer does not help either, because it needs the log
+// and raft's main loop, which may be what hangs. So the leader stops its heartbeats, and asks a voter to start an
+// election. Afterwards, the former leader gives the unissued keys in its buffer back to the cluster, through the
+// new leader.
 //
 // With the default timeouts, a fault of a running leader pauses writes for this long:
 //
@@ -184,10 +185,12 @@ func slowestWrite(voters []peers.Member) time.Duration {
 	return slowest
 }
 
-// canReplace reports whether electing another leader would help a cluster whose leader is stuck. It counts the
-// healthy voters that have applied as many entries as the leader. There must be at least one, and together with
-// the leader they must be a majority. Otherwise the next leader would also depend on a voter that lags, and each
-// election would only restart the transfer of a snapshot to that voter.
+// canReplace reports whether electing another leader would help a cluster whose leader is stuck. That requires
+// healthy followers that have applied as many entries as the leader: at least one, and enough to form a majority
+// with the leader. For example, a cluster of five voters needs two.
+//
+// With fewer, the next leader would also need a lagging voter to commit. Each election would then only restart the
+// transfer of a snapshot to that voter.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {

@@ -14,9 +14,10 @@ const (
 	leaderStopTimeout = 4 * time.Second
 )
 
-// AwaitLeaderStop delays the shutdown of a follower while the leader is stopping too. The leader needs a majority
-// to return its buffered keys, even when all nodes are stopped at once. So the follower briefly polls the leader's
-// status, and if the leader is stopping, waits for it, for up to leaderStopTimeout.
+// AwaitLeaderStop delays the shutdown of a follower while the leader is stopping too, as when all nodes are stopped
+// at once. A stopping leader writes a log entry that gives its unissued keys back, and needs a majority to commit
+// that entry. So the follower briefly polls the leader's status. If the leader is stopping, the follower waits for
+// up to leaderStopTimeout until the leader is gone.
 func (m *Mover) AwaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()

@@ -16,10 +16,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// This file chooses the voter that takes over in a leadership transfer. Raft on its own would choose the voter
-// with the longest log, even if that voter is unreachable. A transfer fails if raft is backing off from
-// replicating to the target, and a second transfer can then leave raft stuck (see leadership.StuckAfter). So the
-// leader probes the voters first.
+// This file chooses the voter that takes over in a leadership transfer. Raft on its own would choose the voter with
+// the longest log, even if that voter is unreachable. So the leader first asks the voters for their status.
+//
+// A bad choice is costly. If raft recently failed to replicate to the chosen voter, and is still waiting to retry,
+// the transfer fails. A second transfer can then leave raft stuck until a restart (see leadership.StuckAfter).
 
 // occasion is why leadership moves. It decides who may lead if no voter is healthy.
 type occasion int
@@ -149,9 +150,10 @@ func better(a, b *candidate) *candidate {
 	return a
 }
 
-// transferAgain is how long the leader waits after a failed transfer before it tries the same node again. The wait
-// must include raft's next attempt to replicate to that node, which raft's backoff delays by up to 10.24 s. Trying
-// sooner could leave raft's flag "transfer in progress" set (see leadership.StuckAfter).
+// transferAgain is how long the leader waits after a failed leadership transfer before it tries the same node
+// again. The wait must last until raft has retried replication to that node, which raft's backoff can delay by
+// 10.24 s. An earlier transfer could trigger a bug in raft, which then answers "leadership transfer in progress"
+// until a restart (see leadership.StuckAfter).
 const transferAgain = raftnet.Timeout + 11*time.Second
 
 // checkLastTransfer returns an error if a transfer to the node has failed within transferAgain.

@@ -4,9 +4,9 @@
 // then asks raft to transfer the leadership. If the transfer fails and the node still leads, it resumes its
 // work.
 //
-// A sick leader, such as one whose disk is too slow to write that entry, resigns first, and returns its keys
-// through the new leader. This is not the normal order, because a node that shuts down may have no successor,
-// or no time to wait for one.
+// A sick leader may be unable to write that entry, for example because its disk is too slow. Such a leader resigns
+// first, and then returns its keys through the new leader. A healthy leader does not use this order, because a node
+// that shuts down may have no successor, or no time to wait for one.
 package transfer
 
 import (
@@ -112,12 +112,12 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 	}
 }
 
-// transfer returns the buffered keys, and then transfers leadership to the given voter. It skips the second step
-// if the caller has given up in the meantime.
+// transfer gives the unissued keys in the leader's buffer back to the cluster, and then transfers leadership to the
+// given voter. It skips the second step if the caller has given up in the meantime.
 //
-// Even if raft reports a failure, raft may already have told the other voter to start an election. So transfer
-// reports that leadership stays here only after this node has committed another entry in the same term. Otherwise
-// the outcome is unknown.
+// If raft reports that the transfer failed, raft may still have told the other voter to start an election. So
+// transfer first checks that this node can still commit an entry in the same term. Only then does it report that
+// this node remains the leader. Otherwise it reports an unknown outcome.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	slow, err := m.returnKeys(ctx, term)
 	if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
@@ -148,12 +148,12 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 	return fmt.Errorf("%w: leadership stays with %s: %v", failure.ErrRefused, m.cfg.Node, err)
 }
 
-// returnKeys gives the term's buffered keys back to the cluster, with a log entry. From this call on, the node
-// issues no keys until Issuer.Resume is called or a new term begins.
+// returnKeys gives the unissued keys in the leader's buffer back to the cluster, with a log entry. From this call
+// on, the node issues no keys until Issuer.Resume is called or a new term begins.
 //
-// If this node's disk is much slower than the other voters' disks, returnKeys gives up and reports slow, and the
-// caller should resign instead. A single slow write is enough evidence here, because leadership is about to move
-// anyway.
+// If this node's disk is much slower than the other voters' disks, returnKeys gives up and sets the result slow.
+// The caller should then resign instead of using raft's transfer. A single slow write is enough evidence here,
+// because leadership is about to move anyway.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
 	waiting, hurry := context.WithCancelCause(ctx)
 	defer hurry(nil)

@@ -31,8 +31,8 @@ func IndexCommand(index uint32) *pb.Command {
 	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
 }
 
-// BuildIndexes builds the state's incomplete indexes. An index is incomplete if an upgrade or a restore left it
-// missing, or if a request started its build, under this leader or an earlier one. Afterwards, BuildIndexes drops
+// BuildIndexes completes the secondary indexes of the state. An index needs that if an upgrade or a restore left it
+// missing, or if a request has started its build, possibly under an earlier leader. Afterwards, BuildIndexes drops
 // the indexes that an upgrade has replaced.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)
@@ -88,8 +88,8 @@ func nextSteps(steps int, took time.Duration) int {
 	return max(min(fit, 2*steps, maxSteps), 1)
 }
 
-// awaitMembers slows down the build of an index for members that lag: if a member has not applied the given log
-// index, it sleeps for limit.
+// awaitMembers throttles the build of a secondary index, so that slow members can keep up. The parameter index is a
+// raft log index. If a member has not applied the log that far, awaitMembers sleeps for the duration limit.
 //
 // Raft commits an entry once it is stored, and does not wait until the members have applied it. So without the
 // pause, a slow member would fall further behind during the whole build, and stop being ready. The pause is

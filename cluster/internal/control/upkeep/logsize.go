@@ -55,9 +55,12 @@ type reloader interface {
 	ReloadConfig(raft.ReloadableConfig) error
 }
 
-// Start sets the first limits from the log that is already on disk, given its number of entries and its size.
-// Otherwise the first snapshot would cut a long log down to InitialLogLimit. Start ignores a short log: its files
-// are partly unused, so their size says little about the size of the entries.
+// Start sets raft's initial limits: after how many entries it takes a snapshot, and how many entries it keeps
+// afterwards. Start derives both from the number of entries and the size of the log on disk. Without Start, the
+// first snapshot would cut a long log down to InitialLogLimit.
+//
+// Start ignores a short log, because its files are partly unused, so their size says little about the size of the
+// entries.
 func (t *LogTuner) Start(entries, bytes uint64) {
 	t.growth = logGrowth{{}}
 	if bytes > raftnet.MinRetained {
@@ -115,10 +118,12 @@ func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, sn
 	}
 }
 
-// DropSurplusLog frees the log entries that were retained for another node, once that node no longer needs them.
-// They may take gigabytes. Raft deletes entries only after a snapshot, so DropSurplusLog takes one. Raft's own
-// next snapshot would wait for thousands of further entries, which may never come if an import has ended or the
-// disk is full.
+// DropSurplusLog frees the log entries that this node kept for a lagging node, once that node no longer needs them.
+// These entries may take gigabytes.
+//
+// Raft deletes entries only after a snapshot, so DropSurplusLog takes a snapshot whenever hasSurplus returns true.
+// Raft itself would take one only after thousands of further entries, which may never come if an import has ended
+// or the disk is full.
 func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func() bool, snapshot func() error) {
 	isDue := false
 	for range pace.Ticks(ctx, interval) {
@@ -128,9 +133,11 @@ func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func
 	}
 }
 
-// logGrowth holds samples of the log's total entries and bytes, oldest first. LogTuner estimates from them how
-// large the last n entries are. The average size of only the newest entries would mislead: a few small entries
-// after an import or a restore would raise the limit, and keep gigabytes of large entries in the log.
+// logGrowth records how the log has grown. Each sample has the total number of entries and bytes so far, and the
+// oldest sample comes first. LogTuner uses the samples to estimate the size of the last n entries, for any n.
+//
+// The average size of the newest entries would be simpler, but misleading. After an import, a few small entries
+// would make LogTuner keep many entries, including gigabytes of the import's large ones.
 type logGrowth []logTotal
 
 type logTotal struct{ entries, bytes uint64 }

@@ -22,12 +22,13 @@ type share struct {
 
 func newShare(p Proposer) *share { return &share{proposer: p, seen: p.Submissions()} }
 
-// yield pauses a background task if other writers are using the log. The task calls yield after each step. A step
-// must submit to the proposer exactly once, and began is when the step started.
+// yield pauses a background task so that other writers get their share of the log. The task calls yield after each
+// of its writes, and began is when that write started. The task must submit to the proposer exactly once between
+// two calls, because yield attributes any further submission to another writer.
 //
-// If the proposer has counted any other submission since the task's previous step, yield sleeps for as long as
-// this step took. For example, a step of 30 ms is followed by a pause of 30 ms, so the other writers get half of
-// the time. If nobody else has written, yield returns at once.
+// If somebody else has written since the previous call, yield sleeps for as long as the task's write took. For
+// example, a write of 30 ms is followed by a pause of 30 ms, so the other writers get half of the time. Otherwise
+// yield returns at once.
 func (s *share) yield(ctx context.Context, began time.Time) (paused bool) {
 	submissions := s.proposer.Submissions()
 	isAlone := submissions == s.seen+1

@@ -30,8 +30,8 @@ const (
 // not write to the raft log before it stopped, for example because the other nodes had stopped first. After its
 // next start, the node writes these batches to the log.
 //
-// The cluster counts a batch only once, however often it is written. So the node need not track its progress in a
-// file, and removes the file after the cluster has accepted the last batch.
+// The cluster counts a batch only once, however often it is written. So the node need not remember which batches it
+// has written, and simply removes a file once the cluster has accepted the file's last batch.
 type VisitFiles struct {
 	FS   vfs.FS
 	Dir  string
