@@ -10,9 +10,9 @@ import (
 // MaxOverlap bounds the rounds of one kind that overlap because nodes are far apart.
 const MaxOverlap = 32
 
-// Gap returns how long a node should wait after it has sent one round of requests before it sends the next, while
-// the first is still unanswered. 0 means that rounds should not overlap: wait for the answer. roundTrip is the
-// network's round-trip time, and work is the rest of the time that a round takes.
+// Gap decides whether a node should send its next round of requests to another node while the previous round is
+// still unanswered. It returns the time to wait between the starts of two rounds, or 0 if the node should wait for
+// the answer. roundTrip is the network's round-trip time, and work is the rest of the time that a round takes.
 //
 // Overlapping only helps if rounds spend most of their time on the network. If they mostly wait for disks or
 // CPUs, a few large rounds are faster than many small ones. For example, with 5 ms of work, Gap returns 5 ms for

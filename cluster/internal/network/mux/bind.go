@@ -15,15 +15,17 @@ import (
 // handshake. After each change of the member list, the connection fails unless this node's log still lists the
 // peer with that disk id.
 //
-// A new RPC connection only has to pass the handshake. The handshake lets a lagging node accept a disk id that it
-// has not heard of yet, so that the node can call its leader while it catches up. A new raft connection is also
-// checked against the log at once, because raft is only safe if each answer comes from the data directory that
-// this node's own log lists. That check blocks no valid election: a candidate that lacks a member's disk id also
-// lacks committed entries.
+// Raft and RPC connections differ when they are opened:
 //
-// Connections that this node accepts are not bound. A joining node, or a leader that this node does not know yet,
-// must keep its connection while the member list changes. That is safe: nobody relies on the answers that this
-// node gives to a removed node, and the leader refuses a removed node's requests (identity.Roster.Recheck).
+//   - A new raft connection is checked against the log at once. Raft is only safe if each answer comes from the
+//     data directory that this node's own log lists. The check blocks no valid election: a candidate that lacks a
+//     member's disk id also lacks committed entries.
+//   - A new RPC connection only has to pass the handshake, in which a lagging node accepts a disk id that it has
+//     not heard of yet. So the node can call its leader while it catches up.
+//
+// Incoming connections are not bound to a disk id. A joining node, or a leader that this node does not know yet,
+// must keep its connection while the member list changes. That is safe: nobody relies on the answers that this node
+// gives to a removed node, and the leader refuses a removed node's requests (identity.Roster.Recheck).
 
 var errOtherDirectory = errors.New("this node's log gives the id to another data directory")
 

@@ -1,6 +1,5 @@
-// Package mux is the single port of a node, which raft and internal RPC share. Each connection
-// begins with a handshake in which both nodes check the identity of the other, inside TLS if that
-// is configured.
+// Package mux lets raft and the internal RPCs share one port of a node. Each connection begins with a handshake in
+// which each node checks the other node's identity. If TLS is configured, the handshake runs inside TLS.
 package mux
 
 import (
@@ -80,9 +79,9 @@ type Config struct {
 	Heartbeat time.Duration // raft's heartbeat timeout; see DialTimeout. It may be 0.
 }
 
-// Mux is the single port of a node. It accepts and opens the connections of raft and of internal
-// RPC, which differ in the first bytes (see handshake.go). It tracks every connection, so that
-// Close unblocks everything that uses one.
+// Mux carries raft and the internal RPCs over one port. It accepts and opens connections of both kinds, and tells
+// them apart by their first bytes (see handshake.go). Mux tracks every connection, so that Close can unblock all
+// reads and writes.
 type Mux struct {
 	cfg    Config
 	raft   *raftLayer
@@ -277,8 +276,10 @@ func (m *Mux) DialTimeout() time.Duration {
 }
 
 // Dial connects to a target (see At) and performs the handshake within timeout. If either side refuses the
-// connection, the error is a *RefusedError; if TLS fails, a *tlsError. The connection fails later if the member
-// list no longer has the data directory that answered the handshake; see bind.go.
+// connection, the error is a *RefusedError; if TLS fails, a *tlsError.
+//
+// If the peer is later removed from the cluster, or replaced by a new node with the same id, the returned
+// connection fails; see bind.go.
 func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
 	changes := m.listChanges.Load() // before the handshake, which may miss a list that arrives meanwhile
 	id, addr := m.resolve(target)

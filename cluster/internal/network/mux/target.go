@@ -2,9 +2,9 @@ package mux
 
 import "strings"
 
-// A target says whom to dial: ID@HOST:PORT for the node with this id, or HOST:PORT for
-// whichever node answers there. It is a string because raft's transport and the RPC client keep
-// their connections by address, and must not use the connection to one node for another.
+// A target is a string that says whom to dial: ID@HOST:PORT for the node with this id, or HOST:PORT for whichever
+// node answers there. Raft's transport and the RPC client cache their connections by address string. With the id in
+// that string, they never reuse the connection to one node for another node at the same address.
 
 // At returns the target for the node with this id at addr.
 func At(id, addr string) string { return id + "@" + addr }

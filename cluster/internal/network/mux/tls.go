@@ -23,9 +23,9 @@ import (
 //	issued for the node that the      both sides, after the Hello
 //	other side claims to be
 //
-// The acceptor checks role and node after the TLS handshake, because TLS has no suitable alert:
-// this way, its Welcome can contain the reason. A peer with a certificate that fails these
-// checks learns nothing else about this node.
+// The acceptor makes the last two checks after the TLS handshake, so that it can explain a failure in its Welcome
+// message. TLS has no suitable alert. A peer whose certificate fails these checks learns nothing else about this
+// node.
 //
 // There is no session resumption: each connection is checked again, using the current files.
 // Open connections stay open when certificates change or expire.

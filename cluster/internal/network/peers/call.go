@@ -30,9 +30,9 @@ const (
 	MethodBurn
 )
 
-// StatusTimeout limits a request for a node's status. It is short, because leadership transfers and the cluster's
-// status have to wait this long for a member that does not answer. If connecting takes longer, the dial continues
-// in the background, and the next request uses the connection.
+// StatusTimeout limits a request for a node's status. The timeout is short, because a member that does not answer
+// delays each leadership transfer and each report of the cluster's status by this long. If connecting takes longer,
+// the dial continues in the background, and the next request uses the connection.
 const StatusTimeout = time.Second
 
 // AskTimeout limits one question to another node.

@@ -23,9 +23,9 @@ type Config struct {
 	Unreplicated func(raft.ServerID) error        // see Member.Unreplicated
 }
 
-// Poller asks members for their status. It keeps no answers: callers use the answers to raise the command set
-// and to remove members, and even an answer from half a second ago may come from a process that has since
-// been replaced.
+// Poller asks members for their status. It caches no answers, because even an answer from half a second ago may
+// come from a process that has since been replaced. Callers need current answers to decide whether the cluster can
+// switch to newer commands, or can safely remove a member.
 type Poller struct{ cfg Config }
 
 // NewPoller returns the Poller of a node.

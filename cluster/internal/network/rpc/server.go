@@ -52,9 +52,9 @@ func NewServer(accept func() (net.Conn, mux.Identity, error), handlers map[Metho
 	return s
 }
 
-// Close cancels the handlers, closes the connections and waits for both. Connections that are
-// accepted later are closed immediately. The accept loop ends when accept returns an error, as
-// it does after mux.Mux.Close.
+// Close cancels the running handlers, closes the connections, and waits until all have finished. Connections that
+// are accepted later are closed immediately. Close does not stop the accept loop: that loop ends when its accept
+// function returns an error, as happens after mux.Mux.Close.
 func (s *Server) Close() error {
 	s.mu.Lock()
 	s.cancel()

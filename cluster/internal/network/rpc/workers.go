@@ -9,8 +9,8 @@ import (
 const keptWorkers = 8
 
 // workers is a pool of goroutines that handle the requests of one connection. The goroutines are reused, because
-// each new goroutine would have to grow its stack. That would be an eighth of the leader's work for a request for
-// keys.
+// each new goroutine would have to grow its stack. When a leader serves a request for keys, growing the stack would
+// be an eighth of the work.
 //
 // Only the goroutine that reads the connection calls the methods.
 type workers struct {

@@ -104,9 +104,11 @@ func (d *Dir) LastCommitted() (uint64, error) {
 	return max(committed, applied), nil
 }
 
-// committedBefore returns a log index that is known to be committed, or 0 if it finds none. An entry can record
-// the index up to which its leader had applied the log when it created the entry (CheckIndex). committedBefore
-// searches from last back to first, and returns the CheckIndex of the newest entry that has one.
+// committedBefore returns a log index that is known to be committed, or 0 if it finds none.
+//
+// The evidence is the field CheckIndex of an entry: the index that the leader had applied when it created the
+// entry. A leader applies only committed entries. committedBefore searches from the index last back to the index
+// first, and returns the first CheckIndex that it finds.
 func (d *Dir) committedBefore(last, first uint64) (uint64, error) {
 	for index := last; index >= first; index-- {
 		var log raft.Log

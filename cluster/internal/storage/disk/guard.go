@@ -210,10 +210,11 @@ func (g *Guard) Reserve() int64 {
 	return g.reserve
 }
 
-// Admit decides whether the log may store these entries. It rejects entries with commands if the disk is
-// completely full, or if they would leave less than half of the reserve free. It always accepts raft's own
-// entries, which take only a few bytes per election. So even if all disks are full, the cluster still has a
-// leader, and reads work.
+// Admit returns an error if the disk has too little space for the log to store these entries.
+//
+// Entries with commands are rejected if the disk is completely full, or if they would use up more than half of the
+// reserve (the space that a node keeps free; see maxReserve). Raft's own entries, which take only a few bytes per
+// election, are always accepted. So even if all disks are full, the cluster still has a leader, and reads work.
 func (g *Guard) Admit(entries []*raft.Log) error {
 	commands, bytes := false, 0
 	for _, e := range entries {

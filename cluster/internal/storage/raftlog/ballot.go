@@ -88,9 +88,11 @@ func openBallots(path string, last *ballot) (*ballots, error) {
 	return b, nil
 }
 
-// set stores the values atomically. batch is the number of the write-ahead log's last batch, and is stored with
-// them. If no value changes, set writes nothing, because a bbolt commit costs two syncs. That case is common:
-// raft stores the same term again at its start, and when a candidate loses an election.
+// set stores values of the ballot (raft's term and vote) atomically. It also stores batch, the number of the
+// write-ahead log's last batch, so that a later start notices if that log has lost its end.
+//
+// If no value changes, set writes nothing, because a bbolt commit costs two syncs. That case is common: raft stores
+// the same term again at its start, and when a candidate loses an election.
 func (b *ballots) set(values map[string][]byte, batch uint64) error {
 	b.writing.Lock()
 	defer b.writing.Unlock()

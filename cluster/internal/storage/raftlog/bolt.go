@@ -63,9 +63,9 @@ func boltOptions() *bbolt.Options {
 	}
 }
 
-// skipsSyncs reports whether a test has replaced the file system with one that does not sync
-// (test/support/fastdisk). bbolt opens its files itself, so it must be told. The binary contains
-// no such file system.
+// skipsSyncs reports whether bbolt should skip its syncs. That is so only in tests that have replaced the default
+// file system with one that does not sync (test/support/fastdisk). bbolt bypasses that file system and opens its
+// files itself, so it needs an option of its own.
 func skipsSyncs() bool {
 	files, ok := vfs.Default.(interface{ SkipsSyncs() bool })
 	return ok && files.SkipsSyncs()

@@ -120,9 +120,11 @@ func (t *boltTree) readMeta() error {
 }
 
 // boltPageSize returns the page size of a bbolt file, which depends on the machine that created the file. The
-// size is in both meta pages. If the first meta page is damaged, boltPageSize searches for the second one, as
-// bbolt does. If it finds neither and a read has failed, the error wraps that read error, because the read may
-// succeed at the next start.
+// file's first two pages are meta pages, and each records the size. If the first is damaged, boltPageSize searches
+// for the second, as bbolt does.
+//
+// If boltPageSize finds neither page because a read failed, its error wraps the read error. The file may then be
+// intact, and readable at the next start.
 func boltPageSize(file io.ReaderAt) (int64, error) {
 	var failedRead error
 	for at := int64(0); at <= boltMaxPage; at = max(2*at, boltMinPage) {

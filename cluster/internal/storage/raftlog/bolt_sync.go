@@ -17,11 +17,13 @@ import (
 
 // boltLog is raft's log in a bbolt file, made safe against failed syncs.
 //
-// A bbolt file has two meta pages, and commits overwrite them in turn. A commit first syncs its data pages, and
-// then the meta page that refers to them. If that second sync fails, bbolt continues from a meta page that may
-// not be on the disk (rollback in its tx.go), and soon overwrites pages that the other meta page refers to. A
-// power loss would then destroy the whole log. So boltLog refuses all further writes, and the node stops. The
-// next process writes the meta pages again before it uses the file (syncMetaPages).
+// A bbolt file has two meta pages, each of which points to a version of the data. Commits overwrite the two in
+// turn, so the previous version survives a crash. A commit first syncs its data pages, and then its meta page.
+//
+// If that second sync fails, the new meta page may not be on the disk. bbolt continues from it anyway (rollback in
+// its tx.go), and soon overwrites the pages of the previous version. A power loss would then leave no valid
+// version, and destroy the whole log. So boltLog refuses all further writes, and the node stops. The next process
+// writes the meta pages again before it uses the file (syncMetaPages).
 //
 // If the sync failed only for lack of disk space, the node keeps running, and boltLog writes the meta pages again
 // before its next write.

@@ -117,9 +117,8 @@ func newGuardedLog(inner raft.LogStore, cfg Config) *guardedLog {
 // StoreLog stores one entry, like StoreLogs.
 func (g *guardedLog) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs stores consecutive entries and replaces everything from the index of the first one
-// on. After ErrStalled, a background write may still read the entries, so they must not be
-// modified.
+// StoreLogs stores consecutive entries. They replace all existing entries from the first new index on. If StoreLogs
+// returns ErrStalled, the write continues in the background, so the caller must not modify the entries.
 func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
@@ -256,10 +255,13 @@ func (g *guardedLog) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// truncate prepares DeleteRange, and returns the range of entries that the caller must still delete. If the given
-// range reaches the end of the log, truncate hides those entries from reads, and returns an empty range.
-// Otherwise it returns the part of the range that exists in the log. It takes the write lock g.slot, because raft
-// compacts the log concurrently with appends.
+// truncate is the first step of DeleteRange, and returns the range of entries that DeleteRange must still delete:
+//
+//   - If from..to reaches the end of the log, truncate only hides those entries from reads, and returns an empty
+//     range. The next StoreLogs deletes them.
+//   - Otherwise truncate returns the part of from..to that exists in the log.
+//
+// truncate takes the write lock g.slot, because raft compacts the log concurrently with appends.
 func (g *guardedLog) truncate(from, to uint64) (uint64, uint64, error) {
 	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()

@@ -22,14 +22,14 @@ type progress struct {
 // lastWriteFile records the sequence numbers of the latest writes to the write-ahead log and to the ballot file
 // (term and vote). With these numbers, the node can tell damage from a crash.
 //
-// On its own, each of the two stores mistakes damage to its last write for a crash during that write, and
-// silently goes back to the write before. A lost last segment or a page of zeros even looks as if nothing had
-// been written. For example, if the log ends at batch 41 but this file says 42, then batch 42 was complete once,
-// and the log is damaged.
+// Without this file, damage to the last write of the log or the ballot looks like a crash during that write, and
+// the node silently goes back to the write before. A lost last segment or a page of zeros even looks as if nothing
+// had been written. With this file, the loss shows: if the log ends at batch 41 but this file says 42, then batch
+// 42 was complete once, and the log is damaged.
 //
-// The file is written after each sync of a store, so it is never ahead of intact stores. The file itself is never
-// synced: it is exact after the process exits, but may be some seconds behind after a power loss. A last-write
-// file that is missing or damaged proves nothing, and is ignored.
+// A number is recorded only after its write was synced, so this file is never ahead of an intact log or ballot.
+// This file itself is never synced: it is exact after the process exits, but may be some seconds behind after a
+// power loss. If this file is missing or damaged, it proves nothing, and is ignored.
 type lastWriteFile struct {
 	mu   sync.Mutex
 	file vfs.File // nil if it is closed, or there was no space for it

@@ -14,8 +14,11 @@ import (
 )
 
 // Convert converts the log in a directory to the given format, 2 or 3 (see layout.go). The log must be closed. A
-// log that already has that format or a later one stays as it is. If Convert fails or is interrupted, the log
-// keeps its content, in one of the formats. room returns an error if the disk has no space for that many bytes.
+// log that already has that format or a later one stays as it is. If Convert fails or is interrupted, the log keeps
+// its content, in the old format or a newer one.
+//
+// Convert calls the function room to check for disk space. That function must return an error if the bytes do not
+// fit.
 func Convert(dir string, format int, room func(bytes int64) error) error {
 	if err := Move(dir, room); err != nil || format < 3 {
 		return err

@@ -37,9 +37,9 @@ func Clear(log raft.LogStore) error {
 //   - Otherwise Truncate deletes the entries up to end.Index, and keeps the later ones.
 //
 // In the last case, the later entries may be valid although the entry at end.Index conflicts with the snapshot.
-// Releases up to 0.11.0 delete the log only up to that index and then append to it, and the deleted entries may
-// reappear after a restart. Keeping the later entries is safe even if they were never committed; see
-// identity.Roster.Supports.
+// Such a log comes from releases up to 0.11.0. After a snapshot, they delete the entries up to end.Index and then
+// append valid ones, but the deleted entries may reappear after a restart. Keeping the later entries is safe even
+// if they were never committed; see identity.Roster.Supports.
 func Truncate(log raft.LogStore, end Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

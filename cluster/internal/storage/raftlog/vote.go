@@ -42,13 +42,13 @@ type voteStore struct {
 	term      uint64                        // of the vote being stored; used by raft's main goroutine only
 }
 
-// SetUint64 stores a number, with two special cases. The term of a vote is only remembered here, and is stored
-// later, with the vote's candidate.
+// SetUint64 stores a number. Two keys get special treatment:
 //
-// And if this node is a candidate and stores a new current term, SetUint64 stores the node's vote for itself in
-// the same write. A candidate stores a term only to begin an election, and always votes for itself next
-// (electSelf in raft.go). A separate write of that vote could delay the vote requests to the other nodes. Raft
-// still makes that write, but it then changes nothing.
+//   - The term of a vote (VoteTermKey) is only kept in memory here. It is stored later, with the vote's candidate.
+//   - When a candidate stores a new current term (CurrentTermKey), SetUint64 adds the node's vote for itself to the
+//     same write. That saves a write, which could delay the vote requests to the other nodes. It is correct because
+//     a candidate stores a term only to begin an election, and always votes for itself next (electSelf in raft.go).
+//     Raft's own write of that vote then changes nothing.
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	if bytes.Equal(key, VoteTermKey) {
 		s.term = value

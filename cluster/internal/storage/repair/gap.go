@@ -13,14 +13,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file handles the log entries that follow a gap, which is a range of unreadable entries. Which keys an
-// entry takes can depend on all earlier entries. So the repair marks the entries after a gap, and for a marked
-// entry the state machine trusts only the keys that the entry names explicitly. Package keytable explains that
-// rule.
+// This file handles the log entries that follow a gap, which is a range of unreadable entries. Replaying them is
+// risky, because the keys that an entry takes can depend on all earlier entries, including the lost ones. So the
+// repair marks the entries after a gap. For a marked entry, the state machine trusts only the keys that the entry
+// names explicitly. Package keytable explains that rule.
 //
-// The log has commands, but not their results. A command that was refused because of a lost entry should not
-// succeed now, and later commands often show that it was refused. The state machine cannot look at later
-// commands, so the repair does that. Some results still change:
+// The log has commands, but not their results. So a command that was originally refused, because of an entry that
+// is now lost, could succeed in the replay. Later commands often show that it was refused. The state machine cannot
+// look ahead at them, so the repair does. Some results still change:
 //
 //   - A lost entry gave Ann the alias "sale", as a link or as a key, and Bob's later request for "sale" was
 //     refused. After the repair, Bob has the link.
@@ -151,12 +151,14 @@ func (t tail) dropOutbidLinks() {
 	}
 }
 
-// markLostLeases sets LeaseLost on the commands that create a link with a key whose lease may be in a lost entry.
+// markLostLeases preserves links whose key was leased (reserved by the leader) in a log entry that is now lost. It
+// sets LeaseLost on the commands that create these links, so that the state machine accepts the key without a
+// lease.
 //
-// A caller can create a link with a key that it took earlier. If the command has no receipt, and no readable
-// entry has leased the key, there are two explanations: the lease is lost, or the caller guessed the key and was
-// refused. markLostLeases decides with a trial run of the whole log. If no link gets the key in the trial, the
-// command is marked, and may have the key.
+// A caller can create a link with a key that it took earlier. Suppose that the command has no receipt as proof, and
+// no readable entry has leased the key. Then either the lease is lost, or the caller guessed the key and was
+// refused. To decide, markLostLeases replays the whole log as a trial. If the trial gives the key to no link,
+// markLostLeases assumes a lost lease, and marks the command.
 func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
 	isUnproven := func(c *pb.Command) bool {
 		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0

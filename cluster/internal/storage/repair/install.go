@@ -67,9 +67,9 @@ func (p *Plan) writeLog(dir string) (err error) {
 	return raftlog.CopyEntries(p.Log, log, p.Base.Index+1, last, func(int64) error { return nil })
 }
 
-// Finish completes a repair whose new files are complete, and returns the name of the folder
-// with the old ones. It returns "" if there is no such repair. Call it before anything reads
-// the state, the log or the snapshots.
+// Finish completes a repair that has written all its new files: it moves the new files into place, and returns the
+// name of the folder that holds the old files. It returns "" if no such repair is pending. Call Finish before
+// anything reads the state, the log or the snapshots.
 func Finish(files vfs.FS, dir string) (aside string, err error) {
 	ready := filepath.Join(dir, readyDir)
 	if _, err := files.Stat(ready); errors.Is(err, fs.ErrNotExist) {

@@ -12,9 +12,11 @@ import (
 )
 
 // members reconstructs the member list of a node whose latest raft configuration may be lost. It starts from the
-// newest configuration that is still readable. It then applies the rows of the table of nodes, unless a row is
-// only known from before that configuration: it adds the nodes that have a row, and drops the nodes that are
-// marked as removed.
+// newest configuration that is still readable, and corrects that list with the state's table of nodes. It adds each
+// node that the table lists as present, and drops each node that the table marks as removed.
+//
+// A row of the table is ignored if it may be outdated. For example, if the row comes from the state at index 50,
+// and the configuration from entry 60, the configuration wins.
 //
 // The result may include a node that is not a member. A joining node gets its row before it enters the
 // configuration, and a leaving node is marked as removed only after it has left the configuration.

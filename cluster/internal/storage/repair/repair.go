@@ -203,8 +203,8 @@ func ReadRows(db *store.DB) (err error) {
 // there. It lists the ranges of missing entries in p.Gaps, and returns the last index before the first missing
 // entry.
 //
-// fill also copies the entries after a gap. They hold links, and they hold leases, without which the recovery
-// would burn too few keys.
+// fill also copies the entries after a gap. These entries create links, which should survive. They also record
+// which keys the leader reserved, and without that record the recovery would burn (mark as used) too few keys.
 func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64, err error) {
 	last := p.Base
 	complete = last.Index
@@ -262,12 +262,12 @@ func (p *Plan) Only() *pb.Node {
 	return nil
 }
 
-// ReplaceMetadata writes new snapshot metadata if the old metadata is lost, and reports whether it did so. It
-// only does that for the only member of a cluster.
+// ReplaceMetadata writes a new metadata file for the node's snapshot if the old file is lost, and reports whether
+// it did so. It does nothing if the cluster has other members.
 //
-// Raft cannot start if there is a gap between its newest snapshot and its log. For example, the log begins at
-// entry 401, and the metadata of the snapshot at 500 is lost. If the state has applied the entries in the gap, no
-// data is missing, and new metadata at the state's index is enough.
+// Raft cannot start if its newest snapshot ends before its log begins. For example, the log begins at entry 401,
+// and the metadata of the snapshot at 500 is lost, so raft misses the entries 1 to 400. If the state has applied
+// these entries, no data is missing, and new metadata at the state's index is enough.
 func ReplaceMetadata(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

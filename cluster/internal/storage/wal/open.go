@@ -154,13 +154,16 @@ func (l *Log) follows(b *batch) error {
 }
 
 // endAt sets the end of the log while the log is being opened. data is the content of the last segment s, and
-// data[from:to] is its last intact batch. Any bytes after that batch are normally a write that a crash
-// interrupted. But if a batch with an even higher number follows, the unreadable batch was complete once, and
-// endAt returns ErrDamaged.
+// data[from:to] is its last intact batch.
 //
-// The previous process may have exited before the last intact batch reached the disk, or because its sync failed.
-// So endAt writes and syncs that batch again. It leaves the bytes of the interrupted write in place until the
-// log's first write, because the caller may still find that they are a damaged batch, and refuse the log.
+// Any bytes after that batch are normally a write that a crash interrupted. But if batch 7 is intact, batch 8 is
+// unreadable, and batch 9 follows, then batch 8 was complete once, and endAt returns ErrDamaged.
+//
+// The last intact batch may so far be only in the page cache, if the previous process exited before its sync or the
+// sync failed. So endAt writes and syncs that batch again.
+//
+// endAt leaves the bytes of an interrupted write in place until the log's next write. The caller may still find
+// that these bytes are a damaged batch, and refuse the log.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]

@@ -34,8 +34,11 @@ var (
 )
 
 // Log is raft's log and its stable store. When a write returns nil, its data is on the disk. When a write returns
-// an error, the log in memory is unchanged, but the next process may still find the write on the disk. There is
-// one exception: a deletion that failed only to remove its files may have taken effect in memory too.
+// an error, this process sees the log unchanged, but the write may still be on the disk, and appear after a
+// restart.
+//
+// There is one exception. If a deletion fails only at removing the files that it has emptied, this process may see
+// the entries as deleted despite the error.
 type Log struct {
 	fs   vfs.FS
 	dir  string
