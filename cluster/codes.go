@@ -30,10 +30,11 @@ func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeRe
 
 // VerifyCode returns the state of a voucher code. The read is linearizable.
 //
-// Codes become valid and expire by the replicated clock, because a node's own clock can go back. But the
-// replicated clock only advances with writes. For example, if a code expires at 12:00 and the last write was at
-// 11:00, the code still looks valid at 13:00. So if this node's own clock says that the code has started or
-// expired since, VerifyCode writes a log entry to advance the replicated clock, and reads the code again.
+// A code's start and expiry are compared with the replicated clock (the latest timestamp in the log), because a
+// node's own clock can go back. But the replicated clock only advances with writes. For example, if a code expires
+// at 12:00 and the last write was at 11:00, the code still looks valid at 13:00. When this node's own clock shows
+// that a start or an expiry was missed like that, VerifyCode writes a log entry to advance the replicated clock,
+// and reads the code again.
 func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error) {
 	codes, err := n.Codes(ctx, Linearizable, space)
 	if err != nil {
@@ -67,10 +68,12 @@ func (n *Node) isOverdue(state fsm.CodeState) bool {
 	return false
 }
 
-// ListCodes returns a page of the issued voucher codes of a key space; see [fsm.Machine.ListCodes]. At level
-// Linearizable, each code has the state that VerifyCode would return. Like VerifyCode, ListCodes then writes a
-// log entry to advance the replicated clock, if this node's own clock says that a batch of codes has started or
-// expired since the last write.
+// ListCodes returns a page of the issued voucher codes of a key space; see [fsm.Machine.ListCodes].
+//
+// At level Linearizable, each code has the state that VerifyCode would return. That can take a write, because codes
+// start and expire by the latest timestamp in the log. If this node's own clock says that a batch of codes has
+// started or expired since that timestamp, ListCodes writes a log entry with the current time, and reads the page
+// again.
 func (n *Node) ListCodes(ctx context.Context, level Level, space string, q fsm.CodeListQuery) (fsm.CodePage, error) {
 	if err := n.CatchUp(ctx, level); err != nil {
 		return fsm.CodePage{}, err
@@ -103,14 +106,17 @@ func (n *Node) advanceClock(ctx context.Context, space string) error {
 	return err
 }
 
-// ChangeCode redeems a voucher code, undoes a redemption, or revokes the code. The code may be spelled as a
-// person typed it; ChangeCode corrects the spelling. Only a refusal is stored under the idempotency key, because
-// a successful change is safe to repeat anyway.
+// ChangeCode redeems a voucher code, undoes a redemption, or revokes the code. The code may be spelled as a person
+// typed it; ChangeCode corrects the spelling.
+//
+// If the change is refused, the cluster stores the refusal under the idempotency key idem, for retries. A success
+// is not stored there, because a successful change is safe to repeat anyway.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *pb.IdempotencyKey) (*pb.CodeChange, Outcome) {
 	// Correct the spelling, such as look-alike characters, before writing the command. The state machine must not
-	// do that, because Unicode's tables differ between releases, and nodes could get different results. Unless
-	// the code is already spelled correctly, catch up first: the key space may be new, or may have grown to
-	// longer codes.
+	// do that, because Unicode's tables differ between releases, and nodes could get different results.
+	//
+	// If the code seems misspelled, this node's state may just be outdated: the key space may be new, or may have
+	// grown to longer codes. So catch up with the leader before changing the code.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
 		if err := n.CatchUp(ctx, Linearizable); err != nil {

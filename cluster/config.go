@@ -40,9 +40,9 @@ type Config struct {
 	// HTTPAdvertise is the URL of the HTTP front end, for clients and the status.
 	HTTPAdvertise string
 
-	// Set exactly one of InitialCluster and Join. They tell a node with an empty data directory how to find its
-	// cluster. Once the node has data, it uses these addresses to find members that have moved, and the status
-	// compares the addresses with the actual members.
+	// Set exactly one of InitialCluster and Join. These fields tell a node with an empty data directory how to find
+	// its cluster. A node that has data still uses their addresses to find members that have moved. The cluster's
+	// status also compares the addresses with the actual members.
 
 	// InitialCluster maps the id of each initial node to its host:port, and is the same on all of
 	// them. If their cluster exists already, the node joins it.
@@ -55,9 +55,9 @@ type Config struct {
 	// NonVoter makes a node that joins stay a read replica.
 	NonVoter bool
 
-	// Keyspace is the first key space of a new cluster; default base62, 6
-	// characters. Only its Alphabet and Length count: for a prefix, a check character or a long
-	// form, use Node.CreateKeyspace. It is ignored once the cluster is formed.
+	// Keyspace is the format of the keys in a new cluster's first key space; default base62, 6 characters. Only the
+	// fields Alphabet and Length are used. For other options, such as a prefix or a check character, use
+	// Node.CreateKeyspace. Keyspace is ignored once the cluster is formed.
 	Keyspace keyspace.Space
 
 	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000
@@ -119,9 +119,11 @@ type Config struct {
 	// tokens, and whether the cluster requires tokens; default Logger with the name audit.
 	AuditLogger hclog.Logger
 
-	// AdminToken, if not nil, makes this node require tokens. Once all members require them, the cluster stores
-	// the requirement too. Whenever the node creates an admin token, it calls AdminToken with the token's text
-	// and the path of the file that holds the token.
+	// AdminToken, if not nil, makes this node require access tokens. Once all members require tokens, the cluster
+	// records that rule in its replicated state too.
+	//
+	// Whenever the node creates an admin token, it calls AdminToken with the token's text and the path of the file
+	// that holds the token.
 	AdminToken func(text, file string)
 
 	// TokensOff ends the cluster's requirement for tokens, once all members have it. A node with
@@ -138,9 +140,11 @@ type Config struct {
 	FirstAdminToken string
 
 	// Fatal is called once when the node cannot go on: its state can no longer be trusted, its disk hangs, or it
-	// was removed. The process should then exit. Until it does, Ready reports a Failed check, so that load
-	// balancers drop the node. If the error is a RefusedError, close the node and call SendFloors. By default,
-	// the node only logs the error to Logger.
+	// was removed. The process should then exit. Until the exit, Ready reports a Failed check, so that load
+	// balancers drop the node. By default, the node only logs the error to Logger.
+	//
+	// If the error is a RefusedError, the node may have lost a split brain. Close the node and call SendFloors,
+	// which tells the winning side which keys this node issued.
 	Fatal func(error)
 
 	// Leave is called when this node is about to be removed from the cluster: the

@@ -25,8 +25,9 @@ type Log raftlog.Log
 // OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The log begins a
 // new file after segmentBytes; 0 means 16 MiB.
 //
-// Do not use OpenLog on a directory that the default Disk has used. The default Disk keeps raft's term and vote
-// in a bbolt file, but this log stores them itself, and reads no bbolt files.
+// Do not use OpenLog on a directory that the default Disk has used. The default Disk keeps raft's term and vote in
+// a separate bbolt file. The log that OpenLog returns keeps both in its own files, and would not read that bbolt
+// file.
 func OpenLog(files vfs.FS, dir string, segmentBytes int64) (Log, error) {
 	return raftlog.OpenWAL(files, dir, segmentBytes)
 }

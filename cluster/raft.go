@@ -51,9 +51,10 @@ func (n *Node) startRaft() error {
 	}
 
 	// A new node can reuse the id of a removed member. While the node catches up, it replays old member lists in
-	// which that id is a voter, but it must not vote in the removed member's place. Restrict keeps the node out
-	// of elections. If an old list has that id as the only voter, the node could still elect itself. So
-	// HideSoleVote shows raft such a list with the node as a non-voter.
+	// which that id is a voter, but it must not vote in the removed member's place. Restrict prevents such votes.
+	//
+	// That is not enough if an old list has the id as its only voter, because the node could then elect itself
+	// without asking anybody. So HideSoleVote makes the node a non-voter in such a list when raft reads it.
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,
@@ -172,9 +173,12 @@ func (n *Node) raftSnapshots() raft.SnapshotStore {
 	return snapshots
 }
 
-// supportsCandidate reports whether this node may vote for a candidate whose log ends at last. The node must not
-// vote if the candidate lacks entries that this node has applied. Nor may it vote if it has joined under the id
-// of an earlier member, and its state still lists that member's data directory for the id.
+// supportsCandidate reports whether this node may vote for a candidate whose log ends at the position last. The
+// node must not vote in these cases:
+//
+//   - The candidate lacks entries that this node has applied.
+//   - This node has joined under the id of an earlier member, and has not caught up far enough to see that member
+//     replaced. The vote would count as the earlier member's.
 func (n *Node) supportsCandidate(last raftlog.Position) bool {
 	joins := len(n.cfg.Join) > 0
 	return n.roster.Supports(n.dir.ID, joins, last)

@@ -89,17 +89,21 @@ func (n *Node) Tokens(ctx context.Context, level Level) ([]fsm.IdentifiedToken, 
 	return n.machine.Tokens(), nil
 }
 
-// EndingTokens returns the tokens that an admin should renew or revoke, ordered by expiry. It lists a token from a
-// week before its expiry until at most a week after, if the token's lifetime is at least two weeks. It leaves out
-// a token if a newer token with the same name and rights is valid at least as long.
+// EndingTokens returns the tokens that are about to expire or have just expired, so that an admin can renew or
+// revoke them. The tokens are ordered by expiry. A token is listed from a week before its expiry until at most a
+// week after. Two kinds of token are left out:
+//
+//   - Tokens with a lifetime of less than two weeks.
+//   - Tokens that were renewed: a newer token with the same name and rights is valid at least as long.
 //
 // EndingTokens reads this node's own state, and returns nothing unless the node requires tokens.
 func (n *Node) EndingTokens() []fsm.IdentifiedToken { return n.tokens.Ending() }
 
 // TokensRequired reports whether requests to this node need a token, because of the node's own setting or the
-// cluster's. Just after its start, the node may have to catch up to learn the cluster's setting. Set change if
-// the request changes something: TokensRequired then waits until the node has caught up. Otherwise it normally
-// waits only briefly.
+// cluster's. Set change to true for a request that writes, and to false for a read.
+//
+// A node that has just started may not know the cluster's setting yet. For a write, TokensRequired then waits until
+// the node has caught up with the leader. For a read, it normally waits only briefly.
 func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	return n.tokens.Required(ctx, change)
 }

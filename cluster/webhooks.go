@@ -8,9 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The state machine queues the events for webhooks, but does not send them. That is the job of the program that
-// runs the leading Node, for example through package httpapi. The program calls AwaitLeading, reads the queues
-// from Node.Machine, sends the events, and records the outcome of each request with RecordDelivery.
+// The state machine queues the events for webhooks, but does not send them. The program that embeds the Node must
+// do that while the Node is the leader, for example through package httpapi. The program calls AwaitLeading, reads
+// the queues from Node.Machine, sends the events, and records the outcome of each request with RecordDelivery.
 
 // PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op
 // has one.

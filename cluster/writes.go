@@ -60,10 +60,13 @@ func WithRequireLeader(ctx context.Context) context.Context {
 	return forward.WithRequireLeader(ctx)
 }
 
-// Remembers reports whether this node has a stored, unexpired answer for an idempotency key. Call it before you
-// refuse a request because of something that can change over time. If the request is a retry, its first attempt
-// may have succeeded, and the client should get that stored answer. Remembers does not catch up first, and
-// reports false if it cannot read the state.
+// Remembers reports whether this node has a stored, unexpired answer for an idempotency key, which means that the
+// request with this key is a retry.
+//
+// Call Remembers before you refuse a request because of a condition that can change over time. The first attempt
+// may have succeeded before the condition changed, and the retry should then get the stored answer, not a refusal.
+//
+// Remembers does not catch up with the leader first, and reports false if it cannot read the state.
 func (n *Node) Remembers(key string) bool {
 	// The probe has no fingerprint, so Answered finds any stored answer, and reports it as a
 	// mismatch. Only whether there is one matters here.

@@ -140,10 +140,9 @@ func (a *Authority) Has(node string) bool {
 	return exists(CertFile(a.dir, node)) || exists(KeyFile(a.dir, node))
 }
 
-// Issue makes the certificate of a node and writes it with its key; it
-// overwrites nothing. hosts are the names and addresses under which clients
-// reach the node, besides those of loopback. The certificate never outlasts the
-// authority.
+// Issue creates a certificate and a key for a node, and writes both to files. It overwrites no existing file. hosts
+// are the names and addresses at which clients reach the node; Issue adds localhost and the loopback addresses
+// itself. The certificate never expires later than the authority's own certificate.
 func (a *Authority) Issue(node string, hosts []string, life time.Duration) (expires time.Time, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

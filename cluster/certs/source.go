@@ -49,8 +49,9 @@ func Open(files Files, node string) (*Source, error) {
 	return s, err
 }
 
-// OpenSpare is like Open without a CA, but for an optional certificate, so it accepts a certificate that has
-// expired. Once a certificate is loaded, Reload refuses to replace it with an expired one.
+// OpenSpare loads a certificate that the node can do without. It is like Open without a CA, except that the first
+// certificate that it loads may have expired. Once a certificate is loaded, Reload refuses to replace it with an
+// expired one.
 //
 // The Source is usable even after an error. Until a Reload succeeds, Current returns nil, and Expires and
 // RenewalDue return the Unix epoch.
