@@ -5,19 +5,28 @@ import (
 	"io"
 )
 
-// EndsLinesWithCR reports whether a text ends its lines with \r alone, as "CSV (Macintosh)" does. The
-// first line end outside quotes decides, because a quoted cell may have line breaks of another kind.
+// EndsLinesWithCR reports whether a text ends its lines with \r alone, as "CSV (Macintosh)" does. Such a text has
+// a \n only in a quoted cell, or at its very end, where editors add one.
+//
+// The first line end cannot decide. For example, awk adds a column to a Windows file as "url\r,password\n". If that
+// \r ended a line, each link would lose its password.
 func EndsLinesWithCR(start []byte) bool {
-	isQuoted := false
-	for i, b := range start {
+	if bytes.IndexByte(start, '\n') < 0 {
+		return bytes.IndexByte(start, '\r') >= 0
+	}
+
+	isQuoted, hasCR := false, false
+	for _, b := range bytes.TrimRight(start, "\r\n") {
 		switch {
 		case b == '"':
 			isQuoted = !isQuoted
-		case !isQuoted && (b == '\r' || b == '\n'):
-			return !bytes.HasPrefix(bytes.TrimLeft(start[i:], "\r"), []byte("\n"))
+		case b == '\n' && !isQuoted:
+			return false
+		case b == '\r' && !isQuoted:
+			hasCR = true
 		}
 	}
-	return bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0
+	return hasCR
 }
 
 // WithLF returns the text of r with \n in the place of each \r\n and each other \r.

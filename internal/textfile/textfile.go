@@ -8,6 +8,7 @@ package textfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -52,7 +53,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	r.returns += bytes.Count(p[:n], []byte("\r"))
 
 	if err == encoding.ErrInvalidUTF8 {
-		r.notValid = fmt.Errorf("line %d %w", max(r.feeds, r.returns)+1, ErrEncoding)
+		r.notValid = fmt.Errorf("line %d %w", cmp.Or(r.feeds, r.returns)+1, ErrEncoding)
 		return n, r.notValid
 	}
 	return n, err
