@@ -51,6 +51,10 @@ A warning names any setting that has no effect.`,
 			if refused == nil {
 				_, _, refused = f.check()
 			}
+			if refused == nil && f.lacksAuth() {
+				// Only a start reads the state, which says whether the cluster requires tokens.
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: unless the cluster already requires tokens, 'kgs serve' will refuse this: %v\n", f.missingAuth())
+			}
 			if refused != nil {
 				return fmt.Errorf("'kgs serve' would refuse this: %w", from.Explain(refused))
 			}

@@ -55,6 +55,10 @@ func TestANodeForStrangersNeedsAuth(t *testing.T) {
 			check.NoError(t, err)
 			check.Equal(t, onlyWithTokens, true)
 
+			// 'kgs config print' reads no state, so it can only warn.
+			words := append(strings.Fields("config print --node-id n1 --join 127.0.0.1:1 "+args), "--data-dir", dir)
+			check.Contains(t, kgs.Run(t, "", words...).Want(t, cli.ExitOK).Stderr, "unless the cluster already requires tokens")
+
 			_, err = verdict("--wipe-and-rejoin")
 			check.Error(t, err)
 		})
