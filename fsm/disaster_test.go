@@ -269,9 +269,10 @@ func TestP1_TheKeysInUseAreNeverIssued(t *testing.T) {
 func TestP1_ANewKeySpaceInheritsTheLongerKeysInUse(t *testing.T) {
 	const listed = 15_000 // more than one command inherits
 	for name, heir := range map[string]*pb.Keyspace{
-		"links":      {Prefix: "T-0", Length: 6},
-		"vouchers":   {Prefix: "T-0", Length: 6, Redeemable: true},
-		"standalone": {Prefix: "T-0", Length: 6, Standalone: true},
+		"links":                     {Prefix: "T-0", Length: 6},
+		"created before the resume": {Prefix: "T-0", Length: 6},
+		"vouchers":                  {Prefix: "T-0", Length: 6, Redeemable: true},
+		"standalone":                {Prefix: "T-0", Length: 6, Standalone: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newClusterOfToday(t, "c")
@@ -281,10 +282,13 @@ func TestP1_ANewKeySpaceInheritsTheLongerKeysInUse(t *testing.T) {
 			for i := range listed {
 				inUse = append(inUse, fmt.Sprintf("T-%07d", 70*i)) // the last ones are no keys of the heir
 			}
+			heir.Name, heir.Alphabet, heir.PermutationKey = "heir", tickets.Alphabet, tickets.PermutationKey
+			if name == "created before the resume" {
+				w.both(createKeyspace(heir))
+			}
+
 			w.resume(tickets.Name, inUse[:listed/2]...)
 			w.resume(tickets.Name, inUse[listed/2:]...)
-
-			heir.Name, heir.Alphabet, heir.PermutationKey = "heir", tickets.Alphabet, tickets.PermutationKey
 			check.NoError(t, ResultError(w.both(createKeyspace(heir))))
 			w.resume(heir.Name)
 			w.both(generate(heir.Name, 1_000_000))

@@ -177,8 +177,8 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 
 	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir, "--floor", "auto", "--yes").Want(t, cli.ExitOK)
 	clitest.CheckContains(t, got.Stderr, "warning: with a floor")
-	clitest.CheckContains(t, got.Stdout, "1. Start", "2. Repeat each", "kgs keyspace confirm",
-		"4. No code of gifts", "gifts --accept-lost-redemptions", "5. Take a backup", "6. Run 'kgs status --check'")
+	clitest.CheckContains(t, got.Stdout, "1. Start", "3. Repeat each", "kgs keyspace confirm",
+		"5. No code of gifts", "gifts --accept-lost-redemptions", "6. Take a backup", "7. Run 'kgs status --check'")
 }
 
 func TestRemainingStepsNameTheOtherMembers(t *testing.T) {

@@ -34,8 +34,8 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	rest := wantRun(t, cli.ExitOK, "snapshot restore "+file)
 	for _, step := range []string{
-		"1. Stop", "pools included", "Repeat each", "also those that were only printed", command,
-		"Export all keys of refunds", "Resume refunds", "repeat its exclusions", "kgs keyspace confirm",
+		"1. Stop", "pools included", "create it again", "Repeat each", "also those that were only printed", command,
+		"Export all keys of refunds", "Resume refunds", "shortest keys", "kgs keyspace confirm",
 	} {
 		check.Contains(t, rest, step)
 		_, rest, _ = strings.Cut(rest, step)

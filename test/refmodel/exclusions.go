@@ -86,6 +86,9 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 		if s != nil && op.Reported && !op.DryRun {
 			m.noteOverlap(s, key)
 		}
+		if s != nil && !op.DryRun {
+			m.passOn(s, key)
+		}
 
 		switch {
 		case s == nil:
@@ -190,11 +193,27 @@ func (m *Model) inherit(s *Space, from string) {
 			return
 		}
 
-		text := futures[excludedKey{space: key.space, length: key.length}].Perm.AppendKey(nil, key.pos)
-		pos, ok := s.Perm.Position(string(text))
-		if isExcluded, _ := m.exclusion(s, pos); ok && !isExcluded && s.Used(pos) == nil {
-			m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}] = false
+		future := futures[excludedKey{space: key.space, length: key.length}]
+		m.excludeIfFree(s, string(future.Perm.AppendKey(nil, key.pos)))
+	}
+}
+
+// passOn excludes a key of a future tier in the key spaces that already have that key.
+func (m *Model) passOn(future *Space, key string) {
+	if !m.since(20) || future.Row.Length <= m.Space(future.Row.Name).Row.Length || future.Perm.IsUnnumbered(key) {
+		return
+	}
+	for _, s := range m.Spaces {
+		if meet(future.Row, s.Row) {
+			m.excludeIfFree(s, key)
 		}
+	}
+}
+
+func (m *Model) excludeIfFree(s *Space, key string) {
+	pos, ok := s.Perm.Position(key)
+	if isExcluded, _ := m.exclusion(s, pos); ok && !isExcluded && s.Used(pos) == nil {
+		m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}] = false
 	}
 }
 

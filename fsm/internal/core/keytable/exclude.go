@@ -60,9 +60,13 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys, unrevoked map[uint32]bool) *pb.Resu
 	}
 
 	report := &pb.Excluded{}
-	places := locateAll(reachableTiers(tiers, op.InUse), op.Keys, report)
+	reachable := reachableTiers(tiers, op.InUse)
+	places := locateAll(reachable, op.Keys, report)
 	if op.Reported && !op.DryRun {
 		t.noteOverlap(tiers, places)
+	}
+	if !op.DryRun {
+		t.passOnExclusions(tiers, reachable, places)
 	}
 	for _, place := range places {
 		// This lookup is much cheaper than a row, because neighboring positions share a row of used_keys.

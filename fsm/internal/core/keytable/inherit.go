@@ -20,7 +20,8 @@ import (
 // orders2 would issue the listed keys again.
 //
 // Inheriting is the second stage of the search that prepares a new tier (see Tables.prepareTier). So the work is
-// spread over several commands, and the tier issues no key until the work is done.
+// spread over several commands, and the tier issues no key until the work is done. If orders2 exists before the
+// admin resumes orders, each command that excludes keys passes them on.
 
 // inheritingMark begins the field ClaimFrom of a tier that is inheriting. The name of the other key space and the
 // position of its next excluded key follow. No link ID begins with this character.
@@ -44,8 +45,7 @@ func (t *Tables) inheritExclusions(heir *tier) (resumeAt string) {
 		}
 	}
 
-	var found []uint64
-	visited := 0
+	var keys []string
 	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
 		tiers := t.byName[name]
 		nth, perm := excludedTierThatMeets(tiers, heir)
@@ -58,26 +58,60 @@ func (t *Tables) inheritExclusions(heir *tier) (resumeAt string) {
 			rest.From = fromPos
 		}
 		schema.ScanExcluded(t.tx.Batch.Scan, tiers[0].row.Id, nth, rest, func(pos uint64) bool {
-			if visited == MaxExclude {
+			if len(keys) == MaxExclude {
 				resumeAt = fmt.Sprintf(inheritingMark+"%s %d", name, pos)
 				return false
 			}
-			visited++
-			if own, ok := heir.perm.Position(string(perm.AppendKey(nil, pos))); ok {
-				found = append(found, own)
-			}
+			keys = append(keys, string(perm.AppendKey(nil, pos)))
 			return true
 		})
 	}
 
-	slices.Sort(found)
-	for _, pos := range found {
+	t.excludeFree(heir, keys)
+	return resumeAt
+}
+
+// passOnExclusions gives the longer keys of an ExcludeKeys to the existing tiers that have such keys. tiers are the
+// tiers of the command's key space, and reachable also has its future tiers.
+func (t *Tables) passOnExclusions(tiers []*tier, reachable []spacerow.Tier, places []keyPlace) {
+	if !t.tx.Uses(cmdset.InheritedExclusions) || tiers[0].row.Standalone {
+		return
+	}
+
+	for nth := len(tiers); nth < len(reachable); nth++ {
+		perm := reachable[nth].Perm
+		for _, heir := range t.all {
+			if heir.row.Standalone || !perm.Space().Meets(heir.perm.Space()) {
+				continue
+			}
+
+			var keys []string
+			for _, place := range places {
+				if place.nth == nth {
+					keys = append(keys, string(perm.AppendKey(nil, place.pos)))
+				}
+			}
+			t.excludeFree(heir, keys)
+		}
+	}
+}
+
+// excludeFree excludes those of the keys that belong to heir, and that are neither used nor excluded there.
+func (t *Tables) excludeFree(heir *tier, keys []string) {
+	var positions []uint64
+	for _, key := range keys {
+		if pos, ok := heir.perm.Position(key); ok {
+			positions = append(positions, pos)
+		}
+	}
+	slices.Sort(positions) // neighbors share rows
+
+	for _, pos := range positions {
 		place := keyPlace{nth: heir.nth, pos: pos}
 		if row := findExclusion(t.byName[heir.row.Name], place); row.isNew && row.isFree {
 			addExclusion(heir.first, place, row)
 		}
 	}
-	return resumeAt
 }
 
 // excludedTierThatMeets looks for a future tier of a key space that has excluded keys, and that overlaps with heir.

@@ -46,7 +46,7 @@ func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans
 	tiers, _ := t.tiersOf(op.Keyspace)
 	last := lastOf(tiers)
 	// A restore, or a recovery that adds a tier, can leave the search for aliases pending, and
-	// then leases are refused. No alias can claim a code, so Generate ends that search at once.
+	// then leases are refused. No alias can claim a code, so Generate usually ends that search at once.
 	if last.row.Unused < count || last.isClaimingAliases() {
 		// The result does not matter: if too few keys are unused afterwards, the lease is refused.
 		wanted := max(count, GenerateAhead(last.perm.Size()))

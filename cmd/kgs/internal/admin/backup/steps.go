@@ -18,11 +18,16 @@ import (
 // The order matters. A program that kept running could use a prefetched key after the export. That key would be
 // missing from the file, and kgs could issue it again. And each key space is resumed right after its own export,
 // because the instructions use the same file name for every export.
+//
+// Missing key spaces are created before any resume. Otherwise a resumed key space of 6 digits could grow, and issue
+// the keys of a missing one of 7 digits. Shorter keys are resumed first, because their list may have the keys of a
+// lost growth, which a key space with longer keys must inherit before it issues keys.
 func DisasterSteps(spaces []FloorCost) []string {
 	const (
+		create = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, but do not resume it yet. " +
+			"If kgs refuses it as an overlap, count its keys as keys of the key space that the refusal names."
 		exclude = "Repeat each 'kgs keys exclude' that may be lost."
-		confirm = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, " +
-			"repeat its exclusions, and do what the creation prints. " +
+		confirm = "If you have created key spaces again, do what their creation has printed, and begin with the shortest keys. " +
 			"Then run 'kgs keyspace confirm'. Until you do, new small key spaces start suspended."
 	)
 
@@ -35,11 +40,11 @@ func DisasterSteps(spaces []FloorCost) []string {
 		}
 	}
 	if len(names) == 0 {
-		return []string{exclude, confirm}
+		return []string{create, exclude, confirm}
 	}
 
 	stop := fmt.Sprintf("Stop every program that holds keys of %s, pools included. Start them again only after the resume.", display.Enumerate(names))
-	return slices.Concat([]string{stop, exclude}, resumes, []string{confirm})
+	return slices.Concat([]string{stop, create, exclude}, resumes, []string{confirm})
 }
 
 // exportStep says where the keys in use of a suspended key space can be found.
