@@ -106,11 +106,12 @@ func (b *Batch) noteAdded(t Table) {
 // hasAdded reports whether a table has rows that reads do not see until they are indexed.
 func (b *Batch) hasAdded(t Table) bool { return b.err == nil && t.isKnown() && b.addedFrom[t] != nil }
 
-// set writes a row to the Pebble batch to, and adds the operation to the hash sum.
+// set writes a row to one of the Batch's two Pebble batches (to), and adds the write to a running hash (sum).
+// Replicas compare these hashes to detect that their states differ.
 //
-// Add has one hash and all other operations have another, each in call order. This keeps the hash chain
-// independent of which Pebble batch an added row went to. Replicas can differ in that: a read makes Add
-// switch batches (see index), and one replica may skip that read.
+// The caller chooses sum by the operation: Add has one hash, and all other operations share another. The hash must
+// not depend on the Pebble batch, because replicas can differ in that. A read can make Add switch to the other
+// Pebble batch (see index), and not every replica makes the same reads.
 func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []byte) bool {
 	if !b.isWritable(t) {
 		return false
@@ -139,10 +140,11 @@ func (b *Batch) count(in pebbleBatch, from int, sum *xxhash.Digest) {
 	b.ops++
 }
 
-// index makes the rows that Add wrote to table t visible to reads. Add writes to a Pebble batch without an
-// index, which reads cannot see. So index builds a new indexed batch: first all added rows, then the other
-// writes, which therefore take precedence. This happens at most once per Batch; from then on, Add writes
-// directly to the indexed batch.
+// index makes the rows that Add wrote to table t visible to reads.
+//
+// For speed, Add writes to a separate Pebble batch that has no index and cannot be read. So index builds a new
+// indexed batch from both batches. It copies the added rows first, so that the other writes take precedence. This
+// happens at most once per Batch; from then on, Add writes directly to the indexed batch.
 func (b *Batch) index(t Table) {
 	if !b.hasAdded(t) {
 		return
@@ -190,9 +192,11 @@ func (b *Batch) Clear(t Table) {
 	b.cleared = true
 }
 
-// EndEntry ends the current log entry, and extends the hash chain (see Applied) with all writes since the
-// previous EndEntry. index must be greater than the previous entry's index. It may skip numbers, because some
-// of raft's entries never reach the state machine.
+// EndEntry marks the end of one log entry's writes. It adds all writes since the previous EndEntry to the running
+// hash by which replicas compare their states (Applied.Chain).
+//
+// index must be greater than the previous entry's index. It may skip numbers, because some of raft's entries never
+// reach the state machine.
 func (b *Batch) EndEntry(index, term uint64) {
 	if b.err != nil {
 		return

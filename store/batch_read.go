@@ -79,8 +79,9 @@ func (b *Batch) mayHaveAdded(t Table, key []byte) bool {
 	return !b.s.unflushed.unchangedSince(committed, t, key) && b.addedKeys.mayHave(b.added, b.key)
 }
 
-// keep returns the iterator in *kept, and creates it on first use. It returns nil after an error. The
-// iterator is reused for the whole batch; SetOptions makes it see the batch's latest writes.
+// keep returns a Pebble iterator with the options o, or nil after an error. It creates the iterator on first use,
+// stores it in *kept, and reuses it for the rest of the batch. On each reuse, SetOptions makes the iterator see
+// the batch's latest writes.
 //
 // Looking up an absent key takes 1 to 2.6 us this way. Pebble's IndexedBatch.Get takes 5 to 8 us, because it
 // creates an iterator per call and does not use the L6 bloom filters.
@@ -163,9 +164,9 @@ func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to
 	return append([]byte{}, it.Key()[1:]...), append([]byte{}, v...), true
 }
 
-// Passed returns roughly how many rows the last Floor, Ceil or Scan stepped over. Deleted rows
-// count until Pebble compacts them away or the store has learned to skip them, so replicas may
-// return different numbers.
+// Passed returns roughly how many rows the last Floor, Ceil or Scan stepped over, including deleted rows. A
+// deleted row stops counting once Pebble compacts it away, or once the store skips its key range (see gaps.go). So
+// replicas may return different numbers.
 func (b *Batch) Passed() int { return b.passed }
 
 // Scan is like DB.Scan, but also sees the batch's uncommitted writes. fn may read and write the batch; the

@@ -28,10 +28,11 @@ type Checkpoint struct {
 
 // Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile.
 //
-// The flush behaves like any other: it waits if the disk is full, and stops the store if it fails. An error
-// in a later step, or in Checkpoint.WriteTo, does not stop the store. Instead, [DB.Damage] reports the error
-// from then on, unless the cause was only a lack of disk space, file descriptors or memory. A View may still
-// be able to read all rows of such a state.
+// The flush behaves like any other: it waits if the disk is full, and stops the store if it fails.
+//
+// If a later step or Checkpoint.WriteTo fails, the store keeps running, but assumes that its files are damaged:
+// [DB.Damage] returns the error from then on. A View may still be able to read all rows. A mere lack of disk
+// space, file descriptors or memory does not count as damage.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {

@@ -19,9 +19,9 @@ import (
 // every row. Rewrite repairs such damage without losing data. A scan does need the file's index, properties
 // and footer, so damage in those parts counts as damage to the rows.
 
-// Damage returns the error with which reading a file of the current state failed, or nil. The store remembers
-// the error across restarts, until the state is replaced or RecheckDamage finds the files intact. As long as
-// Damage returns an error, Checkpoint fails.
+// Damage reports whether a file of the current state is known to be damaged. It returns the error from reading
+// that file, or nil. The store remembers the error across restarts, until the state is replaced or RecheckDamage
+// finds the files intact. As long as Damage returns an error, Checkpoint fails.
 func (db *DB) Damage() error {
 	if s := db.current.Load(); s != nil {
 		return s.damage.Err()
@@ -63,10 +63,12 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 	}
 }
 
-// KeepDamage records that the state has damaged rows that cannot be repaired, so that the intact rows stay
-// readable. Every later Open then acts as if Options.RowsOnly were set, and Damage returns ErrDamagedRows
-// with the cause. Without this record, Open would start any pending compaction, which would read the damaged
-// rows and make Open fail every time.
+// KeepDamage marks the state as damaged beyond repair, so that the store can still be opened to read the intact
+// rows. Normally, Open starts any pending compaction, which would read the damaged rows and make Open fail every
+// time.
+//
+// After KeepDamage, every Open acts as if Options.RowsOnly were set, and so does not compact. Damage then returns
+// ErrDamagedRows with the given cause.
 func (db *DB) KeepDamage(cause string) error {
 	s, err := db.acquire()
 	if err != nil {
@@ -108,9 +110,9 @@ func (db *DB) UnreadableTables() (tables []Table, err error) {
 	return tables, nil
 }
 
-// CheckFiles reads all blocks of the state's table files, and verifies their checksums. So it also finds
-// damage that a scan would not notice, but that can make a lookup or a compaction fail. It returns ErrCorrupt
-// for damage, including a sector that the disk cannot read, or else an error of the file system.
+// CheckFiles reads all blocks of the state's table files, and verifies their checksums. Unlike a scan of the rows,
+// it also finds damage in parts such as bloom filters, which can make a lookup or a compaction fail. It returns
+// ErrCorrupt for damage, including a sector that the disk cannot read. Any other error comes from the file system.
 func (db *DB) CheckFiles() error {
 	s, err := db.acquire()
 	if err != nil {

@@ -30,9 +30,10 @@ type DB struct {
 	checkpointing diskLock // held while Pebble writes a Checkpoint
 }
 
-// Open opens the state in o.Dir, or creates an empty one. It removes the leftovers of an
-// interrupted Restore, and waits for a compaction if one is due, as after a crash during heavy
-// writing. Errors: ErrLocked, ErrUnwritable, ErrCorrupt, ErrVersion, or those of the file system.
+// Open opens the state in o.Dir, or creates an empty one. It removes the leftovers of an interrupted Restore. If a
+// compaction is due, for example after a crash during heavy writing, Open waits for it.
+//
+// Open fails with ErrLocked, ErrUnwritable, ErrCorrupt, ErrVersion, or an error of the file system.
 func Open(o Options) (*DB, error) {
 	o = o.withDefaults()
 	if o.Dir == "" {

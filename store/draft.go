@@ -177,9 +177,12 @@ func (d *Draft) detach() (s *state) {
 	return s
 }
 
-// Switch ends the open log entry and makes the Draft the current state. It is like Replace, but the new rows
-// are already written, so it only has to flush the Draft's writes since the last Settle. The hash chain
-// covers the Draft's final rows, regardless of the order in which they were written.
+// Switch replaces the whole state with the Draft d, as the effect of the log entry with the given index and term.
+// Like EndEntry, it ends that entry. Unlike Replace, it finds the new rows already written, and only has to flush
+// the writes since the last Draft.Settle.
+//
+// The hash by which replicas compare their states (Applied.Chain) covers the Draft's final rows, regardless of the
+// order in which they were written.
 //
 // Switch does not wait for disk space. After an error, the batch is unchanged and the Draft can only be
 // closed.

@@ -75,9 +75,9 @@ func isShortage(err error) bool {
 	return isDiskFull(err) || noDescriptor || errors.Is(err, syscall.ENOMEM)
 }
 
-// openError turns an error of pebble.Open into one that tells the operator what to do. "Does
-// not exist" means damage here: the manifest of a complete state lists a file that is missing
-// from the directory.
+// openError turns an error of pebble.Open into an error that tells the operator what to do. It treats "does not
+// exist" as damage, because the error means that Pebble's manifest lists a file that is missing from the
+// directory.
 func openError(dir string, err error) error {
 	switch {
 	case isDamage(err), errors.Is(err, pebble.ErrDBDoesNotExist),

@@ -7,10 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// failStopFS wraps the file system of one Pebble instance. After the first failure, it lets no more writes
-// reach the disk. Otherwise Pebble would retry, and could append to a manifest whose last sync failed. That
-// manifest could then list files that are lost. With failStopFS, the next Open finds the state as it was
-// after some earlier commit.
+// failStopFS wraps the file system of one Pebble instance, and blocks all writes after the first disk failure. The
+// next Open then finds the state as it was after some earlier commit. Without failStopFS, Pebble would retry, and
+// could append to its manifest (the list of its files) although the last sync failed. The manifest could then list
+// files that are lost.
 //
 // A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync is never
 // retried, because the kernel may have dropped the unsynced data when it reported the error.
@@ -130,10 +130,11 @@ func (f *failStopFS) wrap(file vfs.File, err error) (vfs.File, error) {
 	return &failStopFile{File: file, failure: f.failure}, nil
 }
 
-// failStopDir records a failed sync but reports success, because Pebble panics on a background
-// goroutine if it cannot sync a directory (atomicfs.Marker.Move). This is safe: nothing that
-// depends on the sync reaches the disk afterwards, and callers that wait for durability check
-// the failure.
+// failStopDir is a directory that hides a failed sync from Pebble, because Pebble would panic on a background
+// goroutine (in atomicfs.Marker.Move). It records the error in failure, and reports success.
+//
+// This is safe. Once a failure is recorded, the store lets no further write reach the disk, and callers that wait
+// for durability get the recorded error.
 type failStopDir struct {
 	vfs.File
 	failure *failure
@@ -149,9 +150,8 @@ func (f *failStopDir) Sync() error {
 // failStopManifest is Pebble's manifest file. Like failStopDir, it records a failed write or sync, but
 // reports success to Pebble.
 //
-// If Pebble saw the failed write, it would retry the flush forever. The store slows such retries down when
-// they create a file (see retryPause). But some flushes create no file, so their retries would run in a busy
-// loop.
+// If Pebble saw the failed write, it would retry the flush forever. The store can slow down a retry only when
+// Pebble creates a file (see retryPause). Some flushes create no file, so their retries would run in a busy loop.
 type failStopManifest struct {
 	failStopDir // for its Sync; the File is a failStopFile
 }

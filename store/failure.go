@@ -9,9 +9,10 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// failure records the first background failure of one Pebble instance. A failure is permanent, because only a
-// new Open can tell what a failed fsync or a half-written manifest left on disk. Pebble holds locks while it
-// calls the method set, so that method runs the callback notify on a new goroutine.
+// failure records the first background failure of one Pebble instance, such as a failed write. The failure is
+// permanent, because only a new Open can tell what a failed fsync or a half-written manifest left on disk.
+//
+// The callback notify runs on a new goroutine, because Pebble holds locks while it reports the failure.
 type failure struct {
 	dir       string
 	awaitRoom func(error) bool
@@ -122,9 +123,11 @@ func (f *failure) Cause() error {
 	return f.cause
 }
 
-// untilRoom calls write, and retries it as long as the disk is full and Options.AwaitRoom returns true. If a
-// failure is already recorded, untilRoom returns that failure without writing. For a state that a restore is
-// still building, it does not retry, because that state's own files may be what fills the disk.
+// untilRoom calls write. If the disk is full, it retries for as long as Options.AwaitRoom returns true. If the
+// store has already failed, untilRoom returns that failure without writing.
+//
+// untilRoom does not retry writes to a new state that a restore is still building, because that state's own files
+// may be what fills the disk.
 func (f *failure) untilRoom(write func() error) error {
 	for {
 		if err := f.Err(); err != nil {
@@ -164,9 +167,9 @@ func watchFailures(f *failure, p *pebble.Options, log Logger) {
 	}
 }
 
-// fatalLogger receives Pebble's log messages and drops the informational ones. Its Fatalf
-// returns. That is safe: wherever Pebble calls Fatalf for more than an invariant check, it
-// returns the error afterwards.
+// fatalLogger receives Pebble's log messages and drops the informational ones. Unlike Pebble's default logger, it
+// does not exit the process in Fatalf. That is safe: except in checks of its own invariants, Pebble follows each
+// call of Fatalf by returning the error.
 type fatalLogger struct {
 	f   *failure
 	log Logger

@@ -128,13 +128,14 @@ func (s *gapSet) noteDeletion(key []byte) {
 	}
 }
 
-// put records a new row. If the row lies within a gap (a key range with only deleted rows), put splits the
-// gap into the parts below and above the row.
+// put updates the gaps after a row was written. A gap is a key range that has only deleted rows, so that reads can
+// skip it. If the new row lies within a gap, put splits the gap into the parts below and above the row.
 //
-// put forgets a part that is estimated to have no deleted rows. Otherwise each of many rows that are written
-// in key order would leave a useless gap. But the first split of a gap keeps both parts. The estimate assumes
-// that the deleted rows are spread evenly, and a fresh gap may end at the bound of a lookup, far from any
-// row.
+// put estimates how many deleted rows each part has, assuming that they are spread evenly, and forgets a part that
+// has none. Otherwise, writing many rows in key order would leave a useless gap after each row.
+//
+// When a gap is split for the first time, put keeps both parts. The estimate is unreliable then, because a new gap
+// may extend to the bound of a lookup, far beyond its last deleted row.
 func (s *gapSet) put(key []byte) {
 	t := Table(key[0])
 	ahead := s.of(t).after(key)

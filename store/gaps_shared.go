@@ -10,8 +10,9 @@ import (
 // maxMissed limits the commits that are recorded for one Reader.
 const maxMissed = 1024
 
-// sharedGaps holds the gaps (key ranges with only deleted rows) that are known for the committed state. A
-// Batch or a Reader starts with a copy, and at its end contributes the gaps that it found.
+// sharedGaps lets Batches and Readers share what they know about gaps: key ranges of the committed state that have
+// only deleted rows, and that reads can skip. Each Batch or Reader starts with a copy of the known gaps. When it
+// ends, it adds the gaps that it found.
 //
 // A gap must never hide a live row. So a commit shrinks the gaps before it writes new rows, and extends them
 // only after it has deleted rows. The gaps are therefore valid for a snapshot that is taken at any time, even

@@ -22,9 +22,9 @@ type Options struct {
 	FS     vfs.FS // nil: the operating system's file system
 	Logger Logger // nil: no logging
 
-	// CacheBytes is the size of the block cache; 0: 64 MiB. In a static binary (CGO_ENABLED=0)
-	// the cache is part of the Go heap, so the garbage collector's headroom comes on top (see
-	// doc.go for measurements).
+	// CacheBytes is the size of the block cache. 0 means 64 MiB. In a static binary (CGO_ENABLED=0), the cache is
+	// part of the Go heap. The process then needs more memory than this, because the garbage collector lets the
+	// heap grow beyond the live data. doc.go has measurements.
 	CacheBytes int64
 	// MemTableBytes is the size at which a memtable is flushed. There are at most memTablesMax memtables.
 	// Each starts at 256 KiB and doubles as needed.
@@ -43,10 +43,10 @@ type Options struct {
 	// write fails. nil: always false.
 	AwaitRoom func(error) bool
 
-	// RowsOnly opens a state whose rows may be intact although other parts of its files are damaged, so that
-	// Rewrite can repair it. The store then uses no bloom filters and does not compact, so it is too slow to
-	// serve requests. If Dir contains only one state, Open also tolerates a missing or damaged CURRENT-STATE
-	// file.
+	// RowsOnly opens a damaged state so that Rewrite can repair it. This works if the rows are intact, and the
+	// damage is in other parts of the files, such as the bloom filters. The store then uses no bloom filters and
+	// does not compact, so it is too slow to serve requests. If Dir contains only one state, Open also tolerates a
+	// missing or damaged CURRENT-STATE file.
 	RowsOnly bool
 
 	// CheckPosition lets the caller verify the log position of an existing state, before Open changes any of
@@ -65,9 +65,12 @@ const (
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
-	// l0Compaction is Pebble's L0CompactionThreshold: level 0 is due for compaction at half as many sublevels. With
-	// random keys, level 0 overlaps the whole next level, so every compaction rewrites that level. Fewer, larger
-	// compactions save a tenth of the CPU time of an import, at the cost of one more bloom filter check per read.
+	// l0Compaction is Pebble's L0CompactionThreshold. With the value 10, Pebble compacts level 0 once it has 5
+	// sublevels (layers of overlapping files).
+	//
+	// The value is high because kgs writes random keys. Level 0 therefore overlaps all of the next level, and
+	// every compaction rewrites that whole level. Fewer, larger compactions save a tenth of the CPU time of an
+	// import, at the cost of one more bloom filter check per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 
@@ -75,9 +78,9 @@ const (
 	// blocks the state machine, so accept slightly slower reads instead.
 	l0StopWrites = 64
 
-	// Pebble keeps nearly this many files open, and reopens any others when it reads them. A store with
-	// 1.7 million links has about 70 files, so a higher limit gains nothing. It would also take files from
-	// client connections where ulimit -n is 1,024.
+	// maxOpenFiles is roughly how many files Pebble keeps open. It reopens any others when it reads them. A store
+	// with 1.7 million links has about 70 files, so a higher limit gains nothing. Where ulimit -n is 1,024, a
+	// higher limit would also leave fewer file descriptors for client connections.
 	maxOpenFiles = 512
 )
 
@@ -113,17 +116,18 @@ func (quiet) Errorf(string, ...any) {}
 
 // newCache returns the block cache, which the current state shares with any state that a restore builds.
 //
-// Pebble charges the memory of memtables to this cache (Cache.Reserve). One memtable always exists, so
-// newCache adds that memtable's size, up to 16 MiB, to CacheBytes. Any further memory for memtables, such as
-// for those that wait to be flushed, reduces the room for cached blocks.
+// Pebble subtracts the memory of its memtables from the cache's capacity (Cache.Reserve). One memtable always
+// exists, so newCache adds that memtable's size, up to 16 MiB, to CacheBytes. Further memtables, such as those
+// that wait to be flushed, reduce the room for cached blocks.
 func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
 
-// draftRoom returns the number of bytes by which the block cache grows while a restore builds a Draft. Pebble
-// charges memtables to the cache, and a restore needs more of them: the Draft's own memtables, and old
-// memtables that its scans keep alive. These could fill a small cache, and every lookup would then have to
-// read a whole bloom filter from disk.
+// draftRoom returns by how many bytes the block cache is enlarged while a restore builds a new state (a Draft).
+//
+// Pebble subtracts the memory of its memtables from the cache's capacity, and a restore needs extra memtables: the
+// Draft has its own, and the restore's scans keep old memtables alive. In a small cache, they could leave no room
+// for blocks. Every lookup would then have to read a whole bloom filter from disk.
 func (o Options) draftRoom() int {
 	mib := max(8*int64(o.MemTableBytes)-o.CacheBytes, 0) >> 20 // Pebble mistakes a few bytes for a released reservation
 	return int(mib << 20)

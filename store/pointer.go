@@ -16,8 +16,8 @@ import (
 //
 //	LOCK             held while open
 //	CURRENT-STATE    "state-000007\n": the name of the current state directory
-//	state-000007/    a Pebble database, and the files of its damageRecord
-//	state-000008/    a Draft, a Checkpoint, being built by a Restore, or left over from these
+//	state-000007/    the current state: a Pebble database, and the files that record any damage to it
+//	state-000008/    temporary: a Draft, a Checkpoint, a state that Restore is building, or a leftover of these
 const (
 	lockName      = "LOCK"
 	pointerName   = "CURRENT-STATE"

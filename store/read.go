@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// pointRead enables the bloom filters of the last level for lookups. Pebble's own Get does not
-// use them and reads a data block for every absent key: 8 us instead of 3.6 us with a million
-// rows in memory, and a disk read otherwise.
+// pointRead holds the iterator options for looking up a single key. They enable the bloom filters of Pebble's last
+// level. Pebble's own Get does not use these filters, so it reads a data block for every absent key. With a
+// million rows in memory, that takes 8 us instead of 3.6 us. If the block is not in memory, it takes a disk read.
 var pointRead = &pebble.IterOptions{UseL6Filters: true}
 
 // lookup reads single rows of one source, and reuses its iterator. The zero value is ready to use.

@@ -8,10 +8,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Replace ends the open log entry like EndEntry, and replaces the whole state with the rows that the callback
-// puts. The hash chain covers these rows. Like DB.Restore, Replace returns nil once the new state is durable
-// and visible to reads. On an error, the old state stays in use, without any write of this batch. After
-// Replace, the batch can only be closed.
+// Replace replaces the whole state with the rows that the callback puts, as the effect of the log entry with the
+// given index and term. Like EndEntry, it ends that entry, and Applied.Chain covers the new rows.
+//
+// Replace returns nil once the new state is durable and visible to reads. On an error, the old state stays in use,
+// without any write of this batch. After Replace, the batch can only be closed.
 //
 // The callback must put the rows in ascending order of table and key, and may read the batch. If the disk is
 // full, Replace waits for space (Options.AwaitRoom) and calls the callback again, because a committed log

@@ -110,12 +110,12 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
-	// From here on, the new state's writes must wait for space on a full disk, and arm makes them do so. The
-	// state may be compacting, and the disk is at its fullest now, so the state could otherwise fail while it
-	// is being installed.
+	// While a state is being built, its writes fail at once if the disk is full. arm makes them wait for space
+	// instead. That is needed from here on: the disk now holds both states, and a compaction of the new state
+	// could otherwise fail while the state is being installed.
 	//
-	// One race remains: Pebble may be about to report an earlier failure, which the check below then misses.
-	// In that case the node stops, and restarts with the new state.
+	// One race remains: Pebble may be about to report an earlier failure, which the check below then misses. In
+	// that case the node stops, and restarts with the new state.
 	fresh.failure.arm(func(error) {})
 	if err := fresh.failure.Err(); err != nil {
 		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))
@@ -140,9 +140,11 @@ func (db *DB) install(old, fresh *state) error {
 	return nil
 }
 
-// buildState builds a complete, durable state in a new directory. It writes sorted tables
-// without a memtable, and a new Pebble instance ingests them in one atomic step. It writes the
-// files through the plain file system, because a full disk here must not stop the old state.
+// buildState builds a complete, durable state in a new directory, from the rows of a source. It writes the rows
+// directly into sorted table files, which a new Pebble instance then ingests in one atomic step.
+//
+// The files are written without failStopFS, the wrapper that stops the store after a disk failure. A full disk
+// should only fail this call, and leave the current state running.
 func (db *DB) buildState(from source) (_ *state, err error) {
 	fsys := db.opts.FS
 	dir := db.newStateDir()

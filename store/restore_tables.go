@@ -19,8 +19,10 @@ const tableTarget = 8 << 20
 const bottomLevel = 6
 
 // writeTables writes all rows of the source to sorted table files in dir, syncs the files, and returns their
-// paths. The row with the applied log position sorts first, but is known only after the source has ended, so
-// it gets a file of its own. The error is nil only if the whole source was valid.
+// paths. It returns an error if any part of the source is invalid.
+//
+// The row that records the applied log position gets a file of its own. That row sorts before all others, but its
+// value is known only after the source has ended.
 func (db *DB) writeTables(dir string, from source) (files []string, applied Applied, err error) {
 	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions()}
 	defer func() {

@@ -55,10 +55,12 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	watchFailures(f, p, db.opts.Logger)
 	p.EventListener.FlushEnd = func(pebble.FlushInfo) { s.unflushed.outdated.Store(true) }
 
-	// Open can take seconds: Pebble flushes its empty WAL, and then waits for the compactions that this flush
-	// has started. Do not remove the WAL to save that time. If the previous process was killed, the flush
-	// also makes its manifest durable, before Pebble deletes the files that the manifest no longer lists. A
-	// received Checkpoint needs no such flush and has no WAL, because its files are durable already.
+	// pebble.Open can take seconds. Although the store writes no WAL, Pebble keeps an empty WAL file. Open flushes
+	// that file, and then waits for the compactions that the flush has started.
+	//
+	// Do not remove the file to save that time. If the previous process was killed, the flush also makes Pebble's
+	// manifest durable, before Pebble deletes the files that the manifest no longer lists. Only a Checkpoint from
+	// another node comes without the WAL file, because its files are durable already.
 	var pdb *pebble.DB
 	var err error
 	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })
@@ -81,9 +83,9 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 
 // checkPosition reads the log position of a closed state, and passes it to Options.CheckPosition.
 //
-// Pebble treats damage in its manifest as the end of the file, so a damaged state can silently roll back to
-// any earlier moment. checkPosition therefore opens the state read-only. Otherwise Pebble would delete the
-// newer table files, which may hold the only copy of their rows.
+// It opens the state read-only, for this reason. Pebble treats damage in its manifest as the end of that file, so
+// a damaged state can silently roll back to any earlier moment. A normal Open would then delete the newer table
+// files, which may hold the only copy of their rows.
 func (db *DB) checkPosition(dir string) error {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	p := pebbleOptions(db.opts, db.cache)

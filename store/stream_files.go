@@ -57,9 +57,11 @@ func (c *Checkpoint) StreamSize() int64 {
 	return size
 }
 
-// WriteTo writes the checkpoint's files as a snapshot stream, and returns the number of bytes written. Only
-// DB.Restore and ReadStreamHeader can read this kind of stream, and only from release 0.10.0 on. WriteTo
-// returns an error of w, or an error from reading the files, which is handled as in DB.Checkpoint.
+// WriteTo writes the checkpoint's files to w as a snapshot stream, and returns the number of bytes written. Only
+// DB.Restore and ReadStreamHeader can read this kind of stream, and only from release 0.10.0 on.
+//
+// An error comes either from w or from reading the files. An error from reading is also recorded as damage (see
+// DB.Damage), unless the cause was a lack of resources such as file descriptors.
 func (c *Checkpoint) WriteTo(w io.Writer) (int64, error) {
 	out := &hashingWriter{w: w, h: xxhash.New()}
 	if err := out.write(encodeHeader(c.applied, filesVersion)); err != nil {

@@ -7,13 +7,13 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Nearly every lookup in the table idempotency is for a random key that is absent. Pebble's files
-// have bloom filters for that, but its memtables have none, and searching them misses the CPU's
-// caches so often that it takes a quarter of an import's time. So a lookup skips the memtables if
-// the row has not been written since the last flush.
+// This file speeds up lookups of keys that are absent. Nearly every lookup in the table idempotency is of this
+// kind. Pebble's files have bloom filters for absent keys, but its memtables have none. Searching the memtables
+// misses the CPU's caches so often that it takes a quarter of an import's time. So the store records which keys
+// were written since the last flush, and a lookup of any other key skips the memtables.
 //
-// An import of aliases makes such lookups in other tables too, see Batch.Probe. Recording each written key
-// costs a little, so the store does that for these tables only for a while after a call of Probe.
+// An import of links with user-chosen keys makes such lookups in other tables too (see Batch.Probe). Recording
+// each written key costs a little, so in these tables the store does it only for a while after a call of Probe.
 
 // filesOnly is pointRead without the memtables. It sees the state as of the last flush. Only a
 // pebble.DB accepts it.
@@ -37,13 +37,16 @@ func (w lastWrites) slots(key []byte) (first, second *atomic.Uint64) {
 // take an eighth of its memory.
 const memTableBytesPerBucket = 512
 
-// unflushed tracks which rows may have been written since Pebble's last flush. A lookup of any other row can skip
-// the memtables. It tracks single rows only in the watched tables; elsewhere, a write counts for the whole table.
-// When a state is opened, all its rows are in files. Only the writer's goroutine updates an unflushed, and any
-// goroutine may query it. Its positions are log indexes.
+// unflushed tracks which rows may have been written since Pebble's last flush. Any other row cannot be in a
+// memtable, so its lookup can go straight to the files. When a state is opened, all its rows are in files.
 //
-// unflushed may wrongly report a row as written: it records a write as soon as a batch takes it, even if the
-// batch is later dropped, and keys can share slots in lastWrites. Such a mistake only makes a lookup slower.
+// unflushed tracks individual rows in the table idempotency, and for a while after Batch.Probe in the probed
+// table. In other tables, one write makes all rows count as written. It may also wrongly report a row as written
+// because the row's batch was dropped, or because keys share slots in lastWrites. Such a mistake only makes a
+// lookup slower.
+//
+// Only the writer's goroutine updates an unflushed, and any goroutine may query it. It records the time of a write
+// or a flush as a log index.
 type unflushed struct {
 	// written is nil until the first write. Many clusters have no records, and the garbage collector
 	// lets the heap grow by a multiple of what is live.

@@ -16,10 +16,12 @@ import (
 // maxGridLine is the maximum size of a line of a Grid, whose other cells may be long.
 const maxGridLine = 1 << 20
 
-// Grid reads a list or a table with unknown column names, for a caller that must not miss any value. It does
-// not look for a header, because a wrong guess would skip rows. It skips only blank lines and the decoration
-// that database shells print around rows, such as "----+----" or "(3 rows)". Grid returns whole lines; the
-// caller splits them into cells with a Shape.
+// Grid reads the lines of a list or table whose column names are unknown. It returns whole lines, which the caller
+// splits into cells with a Shape.
+//
+// Grid is for callers that must not miss any value. So it does not look for a header, because a wrong guess would
+// skip rows. It skips only blank lines and the decoration that database shells print around rows, such as
+// "----+----" or "(3 rows)".
 type Grid struct {
 	Ahead []GridLine // read, but not returned yet; the caller may remove lines
 	Empty int        // the rows so far that have separators or quotes, but no value

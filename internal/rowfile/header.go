@@ -98,11 +98,12 @@ func (h *Header) rankAmongRows(inTable bool) rank {
 	return h.rank()
 }
 
-// FindHeader finds the header among the first rows of a table. It chooses the row with the most column names
-// that v knows, or else the first row that is as wide as the table. It returns nil if the chosen row turns
-// out to be data.
+// FindHeader finds the header among the first rows of a table. It chooses the row with the most column names that
+// v knows, or else the first row that is as wide as the table. It never chooses a row that looks like data, and
+// returns nil if it finds no header.
 //
-// The header may contain no known name. The caller must then decide whether it is just the heading of a list.
+// The header may contain no known name. The caller must then decide whether the row really names columns, or is
+// just a title above a plain list.
 func (p *Preview) FindHeader(v Vocabulary) *Header {
 	header := p.bestRow(v)
 	p.Padding = p.paddingOf(header, v)
@@ -242,10 +243,12 @@ func (p *Preview) filledColumns(v Vocabulary) map[byte]map[int]bool {
 	return filled
 }
 
-// widthOf returns how many cells of a row are filled. It counts only the given columns, or all columns if
-// columns is empty. A label that precedes its value, such as "Website:", does not count. In a row with
-// several filled cells, the first cell counts even if it is empty, because a column of row numbers often has
-// no name in the header.
+// widthOf returns how many cells of a row are filled. It counts only the given columns, or all columns if columns
+// is empty. There are two special cases:
+//
+//   - A label before a value does not count. The row "Website:", "example.com" has width 1.
+//   - If several cells are filled, an empty first cell counts too, because a column of row numbers often has no
+//     name in the header. The row "", "url", "title" has width 3.
 func widthOf(cells []string, columns map[int]bool) (width int) {
 	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
 	beforeValue := false

@@ -104,12 +104,12 @@ func (t *Table) clean(line []byte) (text []byte, padding string) {
 	return t.unwrap(bare), t.Padding[len(t.Padding)-(len(line)-len(bare)):]
 }
 
-// unwrap removes the quotes around a row that is quoted as a single cell, such as "a;b;c". A spreadsheet
-// saves rows like this if it did not recognise the separator when it opened the file. It quotes either all
-// rows, or only the rows that contain a quote or the spreadsheet's own separator.
+// unwrap repairs a row that is quoted as a single cell: "a;b;c" becomes a;b;c. A spreadsheet saves rows like this
+// if it did not recognise the separator when it opened the file. The spreadsheet quotes either all rows, or only
+// the rows that contain a quote or the spreadsheet's own separator.
 //
-// If the header was not quoted like this, a comma alone is no reason to unwrap a row, because the row may be
-// a single URL that contains a comma.
+// In a comma-separated file whose header is not quoted like this, the row "a,b" is left alone, because it may be a
+// single URL that contains a comma.
 func (t *Table) unwrap(line []byte) []byte {
 	row := Unquoted(line)
 	if len(row) == len(line) || t.Width < 2 || !t.IsWrapped && t.Comma == ',' && !bytes.ContainsAny(row, `";`) {

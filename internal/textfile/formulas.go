@@ -49,9 +49,11 @@ func FromInertSemicolons(cell string) string {
 	return inertAfterSemicolon().ReplaceAllString(cell, ";$1")
 }
 
-// urlEscape replaces a semicolon in a URL if a spreadsheet could read the text after the semicolon as a
-// formula. The escape contains a space, which no valid URL does. So an import never mistakes a part of a URL
-// for the escape, and releases that do not know the escape refuse the row.
+// urlEscape keeps a spreadsheet from reading part of a URL as a formula. Some spreadsheets start a new cell at a
+// semicolon, so "/a;=1" is exported as "/a; '=1".
+//
+// The escape contains a space, which no valid URL does. So an import never mistakes a part of a real URL for the
+// escape, and releases that do not know the escape refuse the row.
 const urlEscape = "; '"
 
 var formulaInURL = lazy.Regexp(`;("*[-=+@＝＋－＠])`)

@@ -1,6 +1,6 @@
-// Package textfile decodes text as editors and shells save it: in UTF-8 with or without a byte-order
-// mark, in UTF-16 with one, and with the line ends of any system. Every text file that kgs reads passes
-// through it. It refuses other encodings, because the bytes do not tell which one a file has.
+// Package textfile decodes text files as editors and shells save them. It accepts UTF-8 with or without a
+// byte-order mark, UTF-16 with a byte-order mark, and the line ends of any system. It refuses other encodings,
+// because they cannot be told apart by a file's bytes. Every text file that kgs reads passes through this package.
 //
 // It also escapes the cells of the CSV files that kgs writes, so that spreadsheets do not
 // evaluate or split them.

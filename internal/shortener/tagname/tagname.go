@@ -1,10 +1,11 @@
 // Package tagname normalizes tags, so that two tags that look alike are also stored alike.
 //
-// The HTTP layer normalizes a tag before the tag enters the raft log. For example, "sale " becomes "sale".
-// The state machine cannot do this, because Go releases have different Unicode tables, and nodes could get
-// different results. So the state machine stores tags unchanged. Links from older releases may have tags that
-// were never normalized, and a filter must therefore match a tag both as it was typed and in its normalized
-// form.
+// The HTTP layer normalizes a tag before the tag enters the raft log. For example, "sale " becomes "sale". The
+// state machine stores tags unchanged, because Go releases have different Unicode tables, and nodes could
+// normalize differently.
+//
+// Links from older releases may have tags that were never normalized. A filter must therefore match a tag both as
+// it was typed and in its normalized form.
 package tagname
 
 import (

@@ -1,5 +1,6 @@
-// Package textsearch finds a text in URLs, titles and tags as people read them. It decodes
-// percent escapes and Punycode, and ignores case, accents, width and invisible characters.
+// Package textsearch searches URLs, titles and tags for a text, comparing what a person would read rather than the
+// bytes. It decodes percent escapes and Punycode, and ignores case, accents, the width of characters, and
+// invisible characters.
 //
 // Its results depend on the Unicode tables of the Go release, so the state machine must not use
 // it to apply a command.
