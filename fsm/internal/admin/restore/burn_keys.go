@@ -34,10 +34,12 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn marks all positions of a tier (the keys of one length) below the planned high-water mark as used, so
-// that their keys are never issued. It changes the draft, the new state that the restore is building.
-// Afterwards, the draft's used_keys covers every position below that mark: it has the backup's rows, and
-// burned rows that fill the gaps between them.
+// burn ensures that no key below a limit is issued after the restore. It handles one tier (a key space's keys of
+// one length), and the limit is the HighWaterMark that the restore has planned for the tier.
+//
+// The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For
+// example, if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows
+// for [100, 150) and [200, 1000).
 func (e *edit) burn(planned *plannedSpace) {
 	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -83,10 +85,12 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore replaces this cluster's key spaces with the backup's, the row's positions stand for
-	// other keys in the new state, so skip the row. That loses nothing: either the row is a sealed lease
-	// (none of its keys was issued), or the restore will be refused. The exception is a restore without a job
-	// (no BeginRestore). It must merge the row as older releases did, or the hash of the state would differ.
+	// If the restore replaces this cluster's key spaces with the backup's, the row's positions would mean
+	// different keys afterwards, so skip the row. No issued key is forgotten: if the cluster has issued one, such
+	// a restore is refused anyway.
+	//
+	// Older releases could restore without a job (no BeginRestore), and merged the row. When a node replays such a
+	// restore, it must do the same, or its state hash would differ.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}

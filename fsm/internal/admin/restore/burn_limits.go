@@ -30,10 +30,11 @@ type plannedSpace struct {
 	reached uint64
 }
 
-// continueSpace returns the row that a tier (the keys of one length) will have after the restore. own is this
-// cluster's row, and backed is the backup's row or nil. The new row gets the higher of their two high-water
-// marks (the first position that has not been generated). Keys that remain in a leader's buffer count as
-// lost.
+// continueSpace merges two rows that describe the same tier (a key space's keys of one length), and returns the
+// tier's row after the restore. own is this cluster's row, and backed is the backup's row or nil.
+//
+// The result continues from whichever row has generated more keys, that is, from the higher HighWaterMark. Keys
+// that a leader has reserved but not yet handed out count as lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -68,12 +69,13 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// setBurnLimits adds the tiers in rows to the plan. A tier holds a key space's keys of one length. Each tier
-// gets a burn limit: the restore marks all free keys below that position as used.
+// setBurnLimits decides how many keys the restore gives up, and records that in the plan. rows has one row for
+// each tier (a key space's keys of one length). Each tier gets a burn limit: the restore marks all free keys below
+// that position as used.
 //
-// For the last tier of a key space, the limit is the known high-water mark plus a safety margin, or the
-// minimum that the admin gave (the floor) if that is higher. If the limit uses up that tier and the key space
-// can grow, setBurnLimits adds the next tier.
+// For the tier with a key space's longest keys, the limit is the first position that is not known to be generated,
+// plus a safety margin. The admin can demand a higher limit (a floor). If the limit uses up the tier and the key
+// space can grow, setBurnLimits adds the next tier.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	if p.result.Disaster {
@@ -174,10 +176,10 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// Suppose that this cluster merges a backup of a lost cluster (see related.go). The admin then compares
-	// the reported high-water mark with the position that the lost cluster reached. So no key below the
-	// reported mark may be issued from now on. If the restore leaves positions below the real mark unused
-	// (spared), report the first of these positions instead.
+	// The report's high-water mark promises the admin that no key below it will be issued. After merging a backup
+	// of a lost cluster (see related.go), the admin compares the mark with the position that the lost cluster
+	// reached. But the restore may leave some positions below the real mark free (s.spared). To keep the promise,
+	// report the first of these positions instead.
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

@@ -8,12 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// fillCodes writes the table of voucher codes into the new state that the restore is building. Normally, it
-// copies this cluster's rows. If a row of the backup holds something that this cluster lacks, fillCodes
-// stores that row under a temporary key, and finishCodes merges it later.
+// fillCodes writes the table of voucher codes into the new state that the restore is building. Normally, it copies
+// this cluster's rows. If a row of the backup has information that this cluster lacks, fillCodes also stores that
+// row under a temporary key, and finishCodes later merges the two versions.
 //
-// If the restore replaces this cluster's key spaces with the backup's, this cluster has issued no voucher
-// codes. Then fillCodes just copies the backup's rows.
+// A restore may replace this cluster's key spaces with the backup's, but only if this cluster has issued no
+// voucher codes. In that case, fillCodes just copies the backup's rows.
 func (f *filler) fillCodes(t store.Table) error {
 	if f.undone.adopted {
 		return f.copyBackup(t)

@@ -26,12 +26,12 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// burnedRow returns a row of used_keys that marks the positions up to end as burned: their keys are never
-// issued. The row records which log entry burned them.
+// burnedRow returns a row of used_keys that marks the positions up to end as burned, which means that their keys
+// are never issued. The row records which log entry burned them.
 //
-// If the restore runs as a job, the row names the entry that began the job, because a replica that prepares
-// the restore in the background does not know the final entry yet. Without a job, the row names the entry
-// with RestoreBackup.
+// A restore normally spans several log entries, from BeginRestore to RestoreBackup, and c.job describes the first.
+// The row names that first entry, because a replica may build the row in the background before the last entry
+// exists. If the restore had no BeginRestore, the row names the entry with RestoreBackup.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -53,9 +53,11 @@ func (c current) burnedRow(end uint64) *pb.Used {
 	}
 }
 
-// tombstone returns the row that replaces a link that the restore removes. The tombstone keeps the link's key
-// reserved. If the restore runs as a job, the time of deletion is the time of the entry that began the job
-// (see burnedRow for why), but never earlier than the link's creation.
+// tombstone returns the row that marks a link as deleted by the restore. The row keeps the link's key reserved.
+//
+// The time of deletion is the time at which the restore job began, because a replica may build the row before the
+// restore ends. A link that was created after that time counts as deleted at its creation. Without a job, the time
+// is the current time.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {
@@ -66,10 +68,12 @@ func (c current) tombstone(link *pb.Link) *pb.Link {
 
 func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= version }
 
-// isBehind reports whether the cluster's log is behind the cluster's own backup h, which means that log
-// entries were lost. If the restore runs as a job, isBehind also compares the backup with the log as it was
-// when the job began. Since then, the upload of the backup has added entries and clients have caused leases.
-// The log may therefore seem to have caught up, although the lost entries are still missing.
+// isBehind reports whether the backup with header h is newer than the cluster's log. h comes from this same
+// cluster, so true means that the cluster has lost log entries.
+//
+// The log keeps growing during a restore, which can hide the loss. For example, the backup was taken at index
+// 1,000, the log ends at 990, and uploading the backup adds 50 entries. So isBehind also compares the backup with
+// the log as it was when the restore job began.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if c.job.GetNextLease() != 0 && (h.Index >= c.job.Index || h.NextLease > c.job.NextLease) {
 		return true
@@ -97,10 +101,11 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 	return true
 }
 
-// isPristine reports whether this cluster has never issued a key or created a link. While a restore is
-// prepared in the background, isPristine looks only at links. At that time, keys may count as used merely
-// because they wait in the leader's buffer, and the leader returns these keys just before it proposes the
-// restore.
+// isPristine reports whether this cluster has never issued a key or created a link.
+//
+// While a restore is being prepared in the background, isPristine checks only for links. The reason is that the
+// leader reserves keys in advance, and these keys count as used although no client has received them. The leader
+// gives them back only just before it completes the restore.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

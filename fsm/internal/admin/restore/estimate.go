@@ -18,10 +18,10 @@ type Estimate struct {
 	LostLog bool // changes that followed the backup are unknown
 }
 
-// NewEstimate predicts the effect of a restore from two backup headers, without reading any rows. now
-// describes the cluster as it is, and h is the header of the backup to restore. NewEstimate returns a refusal
-// if the headers show that the restore would be refused. The real restore can still be refused for other
-// reasons.
+// NewEstimate predicts the effect of a restore from two backup headers, without reading any rows. h is the header
+// of the backup to restore, and now is the header of a new backup, which describes the cluster's current state.
+// NewEstimate returns a refusal if the headers show that the restore would be refused. The real restore can still
+// be refused for other reasons.
 func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Result) {
 	state := &pb.ClusterState{
 		ClusterId:    now.ClusterId,
@@ -80,10 +80,11 @@ func (p *plan) costs() []burn.Cost {
 	return burn.Compare(before, after, p.suspended)
 }
 
-// withStandInSecrets returns copies of the key spaces in a backup's header, with made-up secrets. The plan
-// compares secrets to tell whether two clusters have the same key spaces, but a header omits the secrets. All
-// real secrets derive from the secret of the first key space. So the creation time of that key space, in
-// milliseconds, is a good enough substitute for an estimate.
+// withStandInSecrets returns copies of the key spaces in a backup's header, each with a made-up secret.
+//
+// A real restore compares secrets to tell whether the backup and the cluster have the same key spaces. An estimate
+// has only headers, which omit the secrets. All real secrets derive from the secret of the first key space, so
+// that key space's creation time in milliseconds is a good enough substitute.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

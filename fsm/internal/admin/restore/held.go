@@ -7,9 +7,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A caller may have taken a key and printed it, without creating its link yet. A restore burns that key in
-// used_keys like all others, so the key is never issued again. But the restore also copies the key's lease to
-// the table held_keys, so that the caller can still create the key's first link.
+// A caller may have taken a key and printed it, without creating its link yet. A restore marks that key as burned
+// in used_keys, so that the key is never issued again. That alone would also prevent the caller from creating the
+// link. So the restore copies the row that records the key's issue (the lease) to the table held_keys, which
+// permits the key's first link.
 
 // keepsLeases reports whether the current links and tombstones show which keys have had a link.
 func (p *plan) keepsLeases() bool {

@@ -93,10 +93,12 @@ func (f *filler) fillDomains(t store.Table) error {
 	})
 }
 
-// finishDomains keeps each domain that this cluster has and the backup lacks, even if the total then exceeds
-// domains.Max. Such a domain has no links after the restore. If the restore deleted the domain, its host name
-// would start to serve the links of the default domain. Also, its tokens and webhooks would become valid for
-// the next domain that an admin adds under that name.
+// finishDomains keeps the domains that this cluster has and the backup lacks, even if the total then exceeds
+// domains.Max. Such a domain has no links after the restore.
+//
+// Deleting the domain would do harm in two ways. Its host name would start to serve the links of the default
+// domain. And if an admin later added a domain of the same name, the old domain's tokens and webhooks would apply
+// to the new domain.
 func (e *edit) finishDomains(t store.Table) {
 	e.now.rows.Scan(t, nil, nil, func(name, value []byte) bool {
 		if !e.undone.domains[string(name)] && string(name) != schema.DefaultDomain {

@@ -34,8 +34,9 @@ func (p *preparation) close() {
 	*p = preparation{}
 }
 
-// Prepare builds the draft (the restored state) of the running job in the background. If the draft exists,
-// Prepare adds the changes since the previous call. It returns roughly how many rows it read.
+// Prepare does most of the work of the running restore in the background. The first call builds the restored state
+// beside the current state, and each later call adds the changes since the previous call. Prepare returns roughly
+// how many rows it read.
 //
 // Now and then Prepare calls progress with an estimate from 0 to 99, and stops if progress returns an error.
 // After an error, the next call starts over.

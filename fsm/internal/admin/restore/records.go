@@ -13,11 +13,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// undone selects the idempotency records that a restore drops: the records of changes that the restore
-// undoes. These are changes to links and domains, and to key spaces that the backup's key spaces replace.
+// undone decides which idempotency records (stored answers for retries) a restore drops. A record is dropped if
+// the restore undoes the change that it records. That applies to changes of links and domains, and also of key
+// spaces if the backup's key spaces replace the cluster's.
 //
-// For example, a client created a link after the backup was taken, and the restore removes the link. If the
-// client retries, it should get the link created again, not the stored answer.
+// For example, a client created a link after the backup was taken, and the restore removes the link. If the client
+// retries, the link should be created again. The stored answer would name a link that no longer exists.
 type undone struct {
 	adopted     bool   // all key spaces come from the backup
 	after       uint64 // changes after this log index are undone

@@ -16,8 +16,8 @@ import (
 // example, cluster A is lost, and a new cluster B restores one of A's backups. All other backups of A are
 // then related to B.
 //
-// A position stands for the same key in the cluster and in a related backup. So the restore can merge the
-// two, as it does when the cluster's own backup is newer than the cluster's log.
+// In the cluster and in a related backup, the same position stands for the same key. So a restore can merge their
+// records of used keys, just as it does for a backup of this cluster that is newer than the cluster's log.
 
 // mustMerge reports whether a backup with these key spaces is related, and adopting it would
 // forget something.
@@ -61,9 +61,11 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.setBurnLimits(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueTier completes the row of a tier (the keys of one length) that only the backup has. The row
-// inherits from this cluster's previous tier, as if the key space had grown here: it gets the settings, and
-// it skips the positions that were burned in advance (Keyspace.NextBurned).
+// continueTier handles a key space that has grown to longer keys in the backup, but not in this cluster. row is
+// the backup's row for the longer keys, and previous is this cluster's row for the length before.
+//
+// continueTier updates row as if the key space had grown here. row gets the settings of previous. It also skips
+// the first previous.NextBurned positions, whose keys may have been issued by log entries that were lost.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -82,9 +84,12 @@ func lastTier(rows []*pb.Keyspace, name string) *pb.Keyspace {
 	return nil
 }
 
-// refuseDiverged refuses a related backup if the cluster and the backup have each added a different key space
-// or tier. One list of tiers must be a prefix of the other. The rows of keys and voucher codes name their
-// tier by its id, so an id must mean the same tier in both lists.
+// refuseDiverged checks that a backup's key spaces can be merged with the cluster's, and returns a refusal if not.
+// Each side has a list of tiers, one for each key space and key length, and one list must be a prefix of the
+// other. For example, [default, a] merges with [default, a, b], but not with [default, b].
+//
+// The reason is that the rows of keys and voucher codes refer to a tier by its id, so an id must mean the same
+// tier on both sides.
 func (c current) refuseDiverged(backed []*pb.Keyspace) *pb.Result {
 	for i := range min(len(backed), len(c.spaces)) {
 		own, theirs := c.spaces[i], backed[i]
@@ -110,10 +115,12 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// marginBase returns the row whose high-water mark is the starting point for a tier's safety margin. For a
-// related backup, that is the backup's row. The margin only has to cover the keys that the backup's cluster
-// issued after the backup, because this cluster's log records its own keys. So if an admin restores several
-// related backups, their margins overlap instead of adding up.
+// A restore gives up some keys beyond the last key that is known to be generated, as a safety margin. marginBase
+// returns the row from whose HighWaterMark that margin is counted. Normally, that is row itself.
+//
+// For a backup of another cluster with the same key spaces (a related backup), it is the backup's row. The margin
+// then only has to cover the keys that the other cluster issued after the backup, because this cluster's own keys
+// are in its log. So if an admin restores several related backups, their margins overlap instead of adding up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row

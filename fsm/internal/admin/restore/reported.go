@@ -12,11 +12,11 @@ import (
 // After a split brain, the losing cluster reports the keys that it may have issued, and the winning cluster
 // burns them (marks them as used). A restore keeps the reported keys of both the cluster and the backup.
 //
-// If the cluster or the backup has already burned a reported key, the key lies below the new high-water mark
-// and needs nothing more. But a reported key cannot be burned while its tier (the keys of one length) does
-// not exist, or while a new tier is still searching the links for aliases that look like its keys. For
-// example, the cluster has a report about a key space that only the backup has. After the restore, such a
-// tier repeats the search for aliases, and burns the reported keys when the search ends.
+// A reported key that the cluster or the backup has already burned stays burned. But some reported keys are still
+// waiting, because their tier (a key space's keys of one length) is not ready. Either the tier does not exist yet,
+// or it is new and still searches the existing links for user-chosen keys that belong to it. For example, the
+// cluster may have a report about a key space that only the backup has. After the restore, such a tier repeats the
+// search, and then burns the reported keys.
 
 // finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {

@@ -20,9 +20,9 @@ const (
 // restore keeps from the cluster. Size reads the cluster's rows instead of measuring the store's files. The
 // files omit rows that are still in memory, and do not tell how many links will become tombstones.
 //
-// For a table that the restore merges, Size assumes that the cluster already has all rows of the backup. That
-// is true if the backup is the cluster's own. It is false for a new cluster, but a new cluster has no rows to
-// add.
+// For tables that combine rows from both sides, Size assumes that the backup's rows are a subset of the cluster's.
+// That holds for a cluster's own backup. It does not hold for a new cluster, but a new cluster has no rows to add
+// anyway.
 func Size(db *store.DB, b backup.Info) (int64, error) {
 	view, err := db.View()
 	if err != nil {

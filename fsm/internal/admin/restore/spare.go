@@ -12,27 +12,29 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore burns (marks as used) the free keys below the new high-water mark. It spares some of them, which
-// means that they stay unused:
+// A restore marks all free keys below a limit as used (it burns them), in case somebody has received them. This
+// file decides which of these keys the restore spares, so that they can still be issued:
 //
-//   - A new leader skips some positions before it leases keys. If a restore job restores this cluster's own
-//     backup, it spares the skipped keys, because the log shows that nobody ever had them.
-//   - If the backup is from another cluster with the same key spaces (see related.go), the job spares only
-//     the skipped keys above the safety margin.
-//   - If the restore suspends a key space and would nearly use it up, it spares some of that key space's
-//     unused keys (see disaster.Cap).
+//   - Each new leader skips some keys before it starts to issue keys. When a cluster restores its own backup as a
+//     job (with BeginRestore), these keys are spared, because the log shows that nobody ever received them.
+//   - If the backup is from another cluster with the same key spaces (see related.go), that cluster may have
+//     issued the skipped keys. Only the skipped keys above the safety margin are then spared.
+//   - A restore may suspend a small key space until an admin confirms it. If burning would nearly use up that key
+//     space, some of its unused keys are spared (see disaster.Cap).
 //
-// The restore first burns the spared keys like all others, and the log entry that completes it frees them
+// The restore first burns the spared keys like all others. The log entry that completes the restore frees them
 // again.
 
 // maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// maySpare reports whether the restore may leave unused the keys that new leaders skipped in a tier (the keys
-// of one length). The log shows that nobody got these keys. So the answer is yes, unless there is a sign that
-// keys were issued outside this log: for example, the admin asks to burn all keys below a position (a floor),
-// or the backup is newer than the log.
+// Each new leader skips some keys, and the log shows that nobody received them. maySpare reports whether these
+// keys may stay free after the restore. own and backed are the cluster's and the backup's row for one key space
+// and key length.
+//
+// The answer is no if there is a sign that keys were issued outside this log. For example, the backup is newer
+// than the log, or the admin has asked to give up all keys below a position (a floor).
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&

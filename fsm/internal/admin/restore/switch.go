@@ -12,9 +12,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Complete applies the command RestoreBackup. It decides whether the backup can be restored, and counts what
-// the restore changes. If Complete succeeds, Pending becomes true. If Prepare is building the new state in
-// the background, Complete waits for it, which is faster than building that state from scratch.
+// Complete applies RestoreBackup, the last command of a restore. It decides whether the backup can be restored,
+// and counts what the restore changes. After a success, Pending returns true, and the caller must call Switch to
+// put the new state in place.
+//
+// If Prepare is still building the new state in the background, Complete waits for it. That is faster than
+// building the state from scratch.
 func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 	job := r.running()
 	switch {

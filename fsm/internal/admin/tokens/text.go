@@ -45,9 +45,9 @@ func Parse(text string) (id string, hash [sha256.Size]byte, ok bool) {
 	return text[len(prefix):end], sha256.Sum256(secret[:]), true
 }
 
-// minPairs is the minimum number of distinct character pairs in a token's secret, if an admin supplies the
-// token. A secret of 43 characters has 42 pairs of adjacent characters. In a random secret nearly all 42 are
-// distinct, and about 39 if the secret is hexadecimal. "passwordpassword..." has only 8 distinct pairs.
+// minPairs serves to reject repetitive secrets in tokens that an admin supplies. A secret must have at least this
+// many distinct pairs of adjacent characters. A secret of 43 characters has 42 pairs. In a random secret nearly
+// all 42 are distinct, and about 39 if the secret is hexadecimal. "passwordpassword..." has only 8 distinct pairs.
 const minPairs = 21
 
 // CheckSupplied returns why an admin cannot supply this text as a token. It catches placeholders, but
