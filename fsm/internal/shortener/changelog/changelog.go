@@ -13,10 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID is the position of a link's change in the raft log, and is the same on every node. It consists of the
-// index of the log entry and the number of the change within that entry, from 0. The last change of an entry
-// has no number. For example, three changes in entry 42 have the IDs 42-0, 42-1 and 42. So a bare index also
-// stands for all changes up to and including that entry.
+// ID identifies one change of a link by its place in the raft log, and is the same on every node. It consists of
+// the index of the log entry and the number of the change within that entry, from 0. The last change of an entry
+// has no number. For example, three changes in entry 42 have the IDs 42-0, 42-1 and 42. So "after 42" always means
+// after all changes of entry 42.
 type ID struct {
 	Index uint64
 	N     uint32 // lastChange if it has no number

@@ -49,9 +49,10 @@ type Scan func(from []byte, visit func(key, row []byte) bool) error
 // Count returns the number of existing links.
 type Count func() (uint64, error)
 
-// ReadAhead is called when a lookup misses the cache although the link exists. After every few such misses,
-// it loads the next links in key order into the cache. So even links that are visited only once, such as the
-// links of a mailing, soon become hits. A node without visitors has no misses, and loads nothing.
+// ReadAhead fills the cache with links that nobody has asked for yet. Call it whenever an existing link was not
+// found in the cache. After every few such misses, it loads the next links in key order. So even links that are
+// visited only once, such as the links of a mailing, are soon found in the cache. A node without visitors has no
+// misses, and loads nothing.
 //
 // ReadAhead loads links only if all links fit into the cache. Otherwise too few of the loaded links would be
 // visited to justify the scan.

@@ -107,10 +107,12 @@ func (r *rows) fits(size int) bool {
 	return len(r.chunks) > 0 && len(r.chunks[r.head])+size <= chunkSize
 }
 
-// makeRoom chooses the chunk that gets new entries (head). Normally, it allocates a new chunk, or evicts
-// entries from an existing chunk if the shard is full. But if dropped entries take up more than half of the
-// space, makeRoom compacts an existing chunk without evicting anything. Otherwise a single link that changes
-// all the time would fill the cache with its outdated copies.
+// makeRoom finds space for new cache entries, and points r.head at the chunk that has the space. Normally, it
+// allocates a new chunk. If the shard is at its size limit, it evicts entries from an existing chunk instead.
+//
+// If less than half of the allocated space holds live entries, makeRoom just compacts an existing chunk, and
+// evicts nothing. Without this rule, a single link that changes all the time would fill the cache with its
+// outdated copies.
 func (r *rows) makeRoom(limit int64) {
 	sparse := r.used < int64(len(r.chunks))*chunkSize/2
 	switch {

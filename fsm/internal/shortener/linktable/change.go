@@ -48,9 +48,11 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	return &pb.Result{Key: key, Link: link}
 }
 
-// linkFor returns the link that a command wants to change, or a refusal. It refuses if the link does not
-// exist, if the link has an owner other than as, or if the link's version is not *version. An empty as skips
-// the check of the owner, and a nil version skips the check of the version.
+// linkFor returns the link that a command wants to change. It returns a refusal instead in three cases:
+//
+//   - The link does not exist.
+//   - The link belongs to somebody else. The parameter "as" names the caller; "" skips this check.
+//   - The link's version differs from *version. A nil version skips this check.
 func (t *Table) linkFor(key, as string, version *uint64) (*pb.Link, *pb.Result) {
 	link := t.tx.Link(key)
 	switch {

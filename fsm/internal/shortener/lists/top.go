@@ -28,8 +28,8 @@ type ranking struct {
 // order (Fagin's threshold algorithm). For example, if the last of the top ten so far has 500 visits in the
 // range, rank stops at the first link with at most 500 visits of all time.
 //
-// If that takes more than maxRanked links, as it can after an import or a mailing, rank scans the table of
-// visits instead.
+// If rank has not finished after maxRanked links, as can happen after an import or a mailing, it scans the whole
+// table of visits instead.
 func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter) (VisitsPage, error) {
 	r := &ranking{VisitsQuery: q, counter: counter, seen: map[string]bool{}, least: 1}
 	if decided, err := l.offerMostVisited(r, s); decided || err != nil {
@@ -44,9 +44,12 @@ func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter)
 	return VisitsPage{Links: r.top}, nil
 }
 
-// offerMostVisited adds links to the ranking r, in descending order of their all-time visits. decided is true
-// if no remaining link can enter the ranking, and false if the search gave up before that. The index contains
-// each link's all-time total, so the link itself is only read if it has enough visits to enter the ranking.
+// offerMostVisited searches for the links with the most visits in a time range, and collects them in r. It tries
+// the links in descending order of their all-time visits, which it reads from an index. It reads a link itself
+// only if the link has enough visits to enter the ranking.
+//
+// decided is true if the ranking is final, because no remaining link can enter it. It is false if the search gave
+// up before that.
 func (l *listing) offerMostVisited(r *ranking, s source) (decided bool, err error) {
 	prefix := string(s.index.appendPrefix(nil, l.Domain, s.name))
 	decided = true
@@ -97,10 +100,12 @@ func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool,
 	return stopped, cmp.Or(err, failed)
 }
 
-// eachVisited calls visit with the rows of link_visits in a range of link IDs. Without a tag, or if most
-// links have the tag, it scans all these rows. For a rarer tag, it looks up only the rows of the tag's links,
-// and passes an empty row for a link without visits. A scan would then waste its time on busier links that
-// lack the tag.
+// eachVisited calls visit with the row of link_visits of each link that has the tag and an ID in ids. An empty tag
+// means all links. visit may also get rows of links without the tag.
+//
+// If the tag is empty or most links have it, eachVisited simply scans all rows in the range. For a rarer tag, a
+// scan would waste its time on other links. So eachVisited then looks up the tag's links one by one, and passes an
+// empty row for a link without visits.
 func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
 	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
 	links, failed := l.tagCount(counts, l.Domain, tag)

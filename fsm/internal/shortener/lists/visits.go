@@ -53,9 +53,9 @@ type VisitsPage struct {
 	Unranked uint64
 }
 
-// ReadVisits returns a page of links with their visits in a time range. It omits the most recent visits,
-// which still wait in the journal (see package visittable). The work for a page is bounded, as in Read. The
-// exception is a search for the top links, which may read one row for every link that has visits.
+// ReadVisits returns a page of links, each with its visits in a time range. The counts lack the most recent
+// visits, which are still queued (see visittable.Journal). The work for a page is bounded, as in Read. The
+// exception is a search for the most visited links, which may read one row for every link that has visits.
 func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 	r, err := newReader(db)
 	if err != nil {

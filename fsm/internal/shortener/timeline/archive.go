@@ -15,15 +15,18 @@ const (
 	maxHead = 1024
 	// rowDays is the number of days in a row of an archive. The first one is a multiple of it.
 	rowDays = 16
-	// maxRows limits the archive rows of one timeline. Beyond the limit, the oldest rows are deleted. Rows
-	// are not deleted by age, so that a wrong clock cannot expire them. The 400 days that kgs keeps span up
-	// to 26 rows. The other four leave room for days that a wrong clock has put in the future.
+	// maxRows is the most archive rows that one timeline can have. Each row holds 16 days, so the 400 days that
+	// kgs keeps span up to 26 rows. The other four leave room for days that a wrong clock has put in the future.
+	// Beyond the limit, the oldest rows are deleted. Rows are never deleted by age, because a wrong clock could
+	// then delete them all.
 	maxRows = 30
 )
 
-// Head is the recent part of a stored timeline, which lives in the row of the timeline's owner, such as a
-// link. It consists of a day number as a varint, followed by the timeline from that day on. Earlier days are
-// in the [Archive]. The day number is 0 if nothing has been archived. An empty Head has no visits.
+// Head is the recent part of a timeline of visits. It is stored in the row of whatever was visited, such as a
+// link, while earlier days are in the [Archive].
+//
+// A Head consists of a day number as a varint, followed by the timeline from that day on. The day number is 0 if
+// nothing has been archived. An empty Head has no visits.
 type Head []byte
 
 func (h Head) split() (from uint32, recent Timeline) {
@@ -109,10 +112,12 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 	return append(binary.AppendUvarint(make(Head, 0, 5+len(recent)), uint64(from)), recent...), applied
 }
 
-// firstToKeep returns the first day that stays in a head that has grown too large. Earlier days move to the
-// archive. Normally, the result is today, so a few days that a wrong clock has put in the future stay too. If
-// such a future day were archived, all visits until that day would have to rewrite the large rows of the
-// archive. Only if there are more than four future days does the head keep just the latest of them.
+// When the recent part of a timeline grows too large, its older days move to the archive. firstToKeep returns the
+// first day that does not move. Normally, that is today.
+//
+// A wrong clock may have recorded visits on future days. These days normally stay too: if a future day were
+// archived, every visit until that day would have to rewrite the archive's large rows. But if there are more than
+// four future days, firstToKeep returns the latest of them, and only that day stays.
 func firstToKeep(recent Timeline, today uint32) uint32 {
 	const mostAhead = 4
 	var ahead []uint32

@@ -5,14 +5,15 @@ import (
 	"slices"
 )
 
-// Room limits how many names of one kind are counted, such as the referrers of a day. At most Names names are
-// kept. If there are more, the highest count that does not fit is subtracted from the counts, and names that
-// reach 0 are dropped. So frequent names displace rare names, no matter which came first (Misra and Gries,
-// 1982; for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
+// Room limits the size of a table of counts by name, such as a day's visits by referrer. Names is the most names
+// that are kept. Leading is how many of the highest counts are protected from trimming.
 //
-// Nothing is subtracted from the highest counts; Leading says how many are exempt. For example, with Names 3
-// and Leading 1, the counts 9, 5, 4, 2 become 9, 3, 2, 0. So a count is exact if its name was among the
-// leading names at every trim. No name loses more than 1/(Names-Leading+1) of all visits.
+// If there are too many names, Trim takes the highest count that does not fit, subtracts it from all unprotected
+// counts, and so brings the rarest names to 0. For example, with Names 3 and Leading 1, the counts 9, 5, 4, 2
+// become 9, 3, 2, 0. So frequent names displace rare names, no matter which came first (Misra and Gries, 1982; for
+// sums of counts: Agarwal et al., Mergeable Summaries, 2012).
+//
+// A count is exact if it was protected at every trim. No name loses more than 1/(Names-Leading+1) of all visits.
 type Room struct{ Names, Leading int }
 
 // Trim lowers counts until at most r.Names are above 0. Of equal counts, the earlier one leads.
@@ -34,10 +35,9 @@ func (r Room) Trim(counts []uint64) {
 // Limited returns t with negative counts removed, and with each day's referrers, browsers and systems trimmed
 // to fit room. The empty name and the countries are never trimmed.
 //
-// A count can become negative when a link's visits are subtracted from the sum of many links. For example,
-// the link has 5 visits from a referrer, but trimming has left only 2 in the sum. Stopping at 0 is correct,
-// because trimming only ever lowers a count: the other 3 visits were already among the visits without a name,
-// which are not stored.
+// A count can become negative when a link's visits are subtracted from the sum of many links. For example, the
+// link has 5 visits from a referrer, but earlier trimming has left only 2 of them in the sum. The result is then 0
+// rather than -3, because trimming has already removed the other 3.
 func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
 		changed = changed || !cells.fit(room.Names)

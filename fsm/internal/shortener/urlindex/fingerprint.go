@@ -22,12 +22,13 @@ func urlKey(url, key string) []byte {
 
 const urlHashSize = 8 // bytes
 
-// fingerprintKey is like urlKey, but puts a fingerprint between the URL's hash and the link's key. With the
-// fingerprint, Find can skip links that have the same URL but differ otherwise. It consists of two hashes:
-// one of the fields that isEquivalent compares for equality, and one of the tags.
+// fingerprintKey returns the key of a link's row in the URL index: the hash of the URL, a fingerprint, and the
+// link's key. The fingerprint lets Find skip links that have the same URL but different settings. It consists of
+// two hashes: one of the fields that isEquivalent requires to be equal, and one of the tags.
 //
-// A row that command set 2 wrote has no fingerprint until a command looks for its URL. The first bit after
-// the URL's hash tells the two forms apart: it is set in a fingerprint, but never in a key, which is ASCII.
+// Command set 2 wrote rows without a fingerprint (see urlKey). Such a row is upgraded when a command looks for its
+// URL. The first bit after the URL's hash tells the two forms apart: it is set in a fingerprint, but never in a
+// link's key, which is ASCII.
 func fingerprintKey(link *pb.Link, key string) []byte {
 	kind := uint64(status(link)) << 2
 	if link.ForwardQuery {

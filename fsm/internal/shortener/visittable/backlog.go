@@ -64,12 +64,14 @@ func (b *backlog) decode(row []byte) error {
 	return nil
 }
 
-// backlogOf returns the backlog (the pending changes) of a sum, or a new, empty backlog if the sum has none.
+// backlogOf returns the backlog of a sum of visits: the list of changes that have not been merged into the sum
+// yet. If the sum has no backlog, backlogOf returns a new, empty one.
 //
-// A new backlog gets a pseudo-random capacity. Otherwise the backlogs of sums with similar traffic would fill
-// up together, and one log entry would have to rewrite all these sums. A new backlog numbers its changes from
-// the current log index on. These numbers are above those of earlier backlogs, so a scan need not step over
-// deleted rows.
+// A new backlog gets a pseudo-random capacity. Otherwise the backlogs of sums with similar traffic would fill up
+// together, and one log entry would have to rewrite all these sums.
+//
+// The changes in a new backlog are numbered from the current log index on. Their rows thus sort after the deleted
+// rows of earlier backlogs, and a scan need not step over those rows.
 func (l *Ledger) backlogOf(sum string) (b backlog) {
 	if b, ok := l.backlogs[sum]; ok {
 		return b

@@ -1,5 +1,6 @@
-// Package visittable counts visits. The table link_visits has a row for each link, and a row for the unknown
-// keys of each domain. The table visit_sums has the sums of the links' visits by tag and by domain.
+// Package visittable counts visits. The table link_visits has a row for each link. It also has one row per domain
+// for the visits to keys that have no link. The table visit_sums has the sums of the links' visits by tag and by
+// domain.
 //
 // The size of these rows is limited: a row keeps only the latest days and hours, and the most frequent
 // referrers, browsers and systems. From command set 11 on, each row also has a timeline (package timeline),

@@ -37,9 +37,11 @@ func (c *LinkCounter) Count(link string) (LinkCount, error) {
 	return count, cmp.Or(err, failed)
 }
 
-// CountRow is like Count, but the caller passes the link's row of link_visits as value. If the row shows that
-// the link has fewer than least visits in the range, CountRow fills in only AllTime, which is much faster
-// than an exact count.
+// CountRow counts a link's visits in the counter's time range, like Count, for a caller that has already read the
+// link's row of link_visits (value).
+//
+// least lets a caller skip links with few visits. If the link clearly has fewer than least visits in the range,
+// CountRow fills in only AllTime, which is much faster than an exact count.
 func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCount, error) {
 	own, err := c.skim(value)
 	if err != nil || own.total.Visits < least || !own.needsPast && own.inRange < least {
@@ -72,9 +74,11 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
 }
 
-// MayReach reports whether an encoded row of link_visits may have a total of least visits or more. If it returns
-// false, the row certainly has fewer. MayReach decodes only the row's first field, which is the total, and so rules
-// out most links at almost no cost. If the row starts with another field, it returns true.
+// MayReach is a quick filter for links with few visits. row is an encoded row of link_visits. MayReach returns
+// false only if the row's total is certainly below least.
+//
+// It decodes only the row's first field, which is normally the total. If the row starts with another field,
+// MayReach returns true.
 func MayReach(row []byte, least uint64) bool {
 	const visitsField = 1
 	number, kind, n := protowire.ConsumeTag(row)

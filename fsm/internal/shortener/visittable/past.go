@@ -8,9 +8,11 @@ import (
 )
 
 // A link's counts by day, hour, country, referrer, browser and system grow to several kilobytes, and a visit
-// should not rewrite all that. So from command set 12 on, these counts move from time to time to a second
-// row, the link's past: a pb.Visits in visit_archive. The link's own row keeps the totals, the timeline and
-// the latest days, which are all later than the days in the past. Readers add up the two rows.
+// should not rewrite all that. So from command set 12 on, these counts move from time to time to a second row,
+// called the link's past. That row is a pb.Visits in the table visit_archive.
+//
+// The link's row in link_visits keeps the totals, the timeline, and the days that came after the moved days.
+// Readers add up the two rows.
 
 const (
 	// maxOpen is the number of days, hours, countries and referrers beyond which a row keeps

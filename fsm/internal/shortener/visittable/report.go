@@ -33,21 +33,25 @@ type Range struct {
 
 // Report has the visits in a Range.
 //
-// For visits from before command set 11, only the day or hour in UTC is known, and not which of them were
-// bots. Such visits count in the period that contains at least half of their day or hour.
+// Before command set 11, kgs recorded only the day or hour (in UTC) of a visit, and not whether it came from a
+// bot. If such a day or hour overlaps two of the report's periods, its visits count in the period that contains at
+// least half of it.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count
-	// Approximate is the number of visits from before command set 11 that cannot be placed exactly. Only
-	// their day or hour is known, so they may belong to another period, or lie on the other side of the
-	// range's start or end. With Range.WithoutBots, it also includes such old visits that may be from bots.
+	// Approximate is the number of visits that may be counted wrongly. Before command set 11, kgs recorded only
+	// the day or hour of a visit, so such a visit may belong to a neighboring period, or lie on the other side of
+	// the range's start or end. Nor did kgs record which visits came from bots. So with Range.WithoutBots,
+	// Approximate also includes the old visits that may be from bots.
 	Approximate uint64
 	Details     Details
 }
 
-// Details describe the visits without bots on the UTC days that overlap a range. The name "" means unknown,
-// or for referrers a direct visit. A map can add up to less than People: if there was no room to store a
-// name, its visits are missing from the map.
+// Details breaks down visits by country, referrer, browser and operating system. It leaves out bots, and covers
+// the whole UTC days that overlap the requested range. People is the total of these visits.
+//
+// In the maps, the name "" means unknown, or for referrers a direct visit. A map can add up to less than People,
+// because kgs stores only a limited number of names.
 type Details struct {
 	Since, Before                           int64 // Unix seconds
 	People                                  uint64

@@ -14,9 +14,9 @@ import (
 // log entry with visits changes several sums (the visits of a tag or a domain). To avoid rewriting each sum,
 // the entry writes all its changes as one row of a ring buffer in visit_sums.
 //
-// A change waits in the ring until it is settled, which means added to the sum's row. The oldest waiting
-// change of each sum is marked as the first. When the ring wraps around and overwrites a marked change, all
-// waiting changes of that sum are settled together.
+// A change waits in the ring until it is settled, which means added to the sum's own row. That happens when the
+// ring wraps around and is about to overwrite the sum's oldest waiting change, which carries a mark for this
+// purpose. All waiting changes of that sum are then settled together.
 
 const (
 	ringRows = 128

@@ -111,17 +111,22 @@ func (h histogram) moveTo(to histogram, end uint32) {
 	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
 }
 
-// expireHours drops the hourly counts that are too old to keep. It measures their age by Txn.DueBy, a time
-// that lags behind the clock, so a clock that is briefly wrong deletes nothing. It keeps up to twice the
-// needed number of hours, so that hours that a wrong clock has put in the future do not displace the real
-// ones.
+// expireHours drops the hourly counts of visits that are too old to keep. Two precautions protect the counts
+// against a wrong clock:
+//
+//   - Their age is measured by Txn.DueBy, a time that lags behind the clock. So a clock that is briefly ahead
+//     deletes nothing.
+//   - There is room for twice the needed number of hours. So hours that were recorded in the future do not
+//     displace the real hours.
 func (l *Ledger) expireHours(v *pb.Visits) {
 	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }
 
-// A tally is the part of a pb.Visits that can be subtracted again: the totals, and the counts by day, hour
-// and country. The counts are unsigned and wrap around, so a tally can also hold a negative change. An
-// encoded tally is a sequence of varints. To add encoded tallies, concatenate them: the decoder sums them up.
+// A tally holds those counts of a pb.Visits that can be both added to a sum and subtracted from it exactly: the
+// totals, and the counts by day, hour and country. The counts are unsigned and wrap around, so a tally can also
+// hold a negative change.
+//
+// An encoded tally is a sequence of varints. To add encoded tallies, concatenate them: the decoder sums them up.
 
 // The signs for addTally.
 const plus, minus uint64 = 1, 1<<64 - 1

@@ -124,11 +124,11 @@ func (t *Table) discardBacklog(h *webhook) {
 	}
 }
 
-// skipLost advances a webhook's sequence number after the end of the log was lost. The lost entries may have
-// sent events with the next numbers, and the receiver would ignore new events that repeat these numbers.
+// skipLost makes a webhook's event numbers jump ahead after the cluster has lost its latest log entries. The
+// receiver may have seen events from those entries, and would ignore new events with the same numbers.
 //
-// A fixed step is not enough, because the lost entries may have contained such a step too. So the sequence
-// jumps to the current time in microseconds. That time grows faster than any sequence, and stays exact as a
+// A jump by a fixed amount is not enough, because the lost entries may have contained the same jump. So the number
+// jumps to the current time in microseconds. That time grows faster than events are numbered, and stays exact as a
 // JSON number until the year 2255.
 func (t *Table) skipLost(h *webhook) {
 	if now := uint64(max(t.tx.Time, 0)) * 1000; now > h.Sequence {

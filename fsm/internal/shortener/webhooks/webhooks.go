@@ -274,12 +274,13 @@ func (t *Table) Work(cmd *pb.Command) int {
 	return 0
 }
 
-// Restamp is the part of SetClock that repairs webhooks after the clock was ahead: it sets their timestamps
-// that lie in the future to now. It calls spend before it changes a row, and skips the row if spend returns
-// false.
+// Restamp repairs the webhooks when an admin sets back a clock that was ahead (SetClock). It changes their
+// timestamps that lie in the future to now. spend limits the work: Restamp calls it before changing a row, and
+// skips the row if it returns false.
 //
-// Restamp does not change queued events, because a receiver may have seen them. Nor does it change the
-// periods over which a webhook collects visits: the leader ends a period that lies too far in the future.
+// Two things stay unchanged. One is the queued events, because a receiver may have seen them. The other is the
+// periods over which a webhook collects visits, because the leader itself ends a period that lies too far in the
+// future.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {
