@@ -8,19 +8,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The replicated clock is the latest time of any log entry. If a leader's clock is a year ahead, a single
-// entry moves the replicated clock a year ahead, where it stands still. Voucher codes and links with a visit
-// limit then expire too early, records that should live for an hour live for a year, and nothing is cleaned
-// up any more.
+// The state machine has its own clock, the replicated clock, which shows the latest time of any log entry. If a
+// leader's clock is a year ahead, a single entry moves the replicated clock a year ahead, where it stands still.
+// Voucher codes and links with a visit limit then expire too early, records that should live for an hour live for
+// a year, and nothing is cleaned up any more.
 //
 // SetClock corrects this. It sets the clock back, and treats every timestamp later than the new time as if it
 // were the new time. SetClock needs no record of what happened, so an admin can repeat it at any time: it
 // continues where it stopped, or finds nothing to do.
 //
-// Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are deleted only after
-// the clock has moved on for a while, see Txn.DueBy. But a wrong clock can still end the quarantine of
-// returned keys (the wait before they are issued again) too early, and a cluster at its limit of tokens may
-// delete tokens early.
+// SetClock cannot bring back deleted rows. As a precaution, expired links, tokens and idempotency records are
+// therefore deleted by a time that lags at least an hour behind the clock (Txn.DueBy). Two risks of a wrong clock
+// remain. Keys that a client returned may be issued again before their waiting time is over, and a cluster that
+// has the maximum number of tokens may delete tokens early.
 
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the

@@ -59,14 +59,15 @@ func (m *Machine) Initialized() bool {
 	return state.clusterID != "" && !state.uninitialized
 }
 
-// NeedsInit reports whether the leader must refuse a client's command while the cluster is uninitialized. The
-// leader refuses all changes except Initialize, a restore, and these:
+// NeedsInit reports whether the leader must refuse a client's command until an admin has initialized the cluster.
+// That is true of all commands that change data, except Initialize, a restore, and these:
 //
 //   - People may sign in and out, so that the web UI can tell them what to do.
 //   - A node may create an admin token for 'kgs token recover', because an init and a restore need an admin
 //     token.
-//   - Nodes that a recovery left behind may report the keys that they issued (BurnKeys). The cluster can be
-//     uninitialized at that point if the recovery lost the log entry with Initialize.
+//   - After the cluster was recovered from one surviving node, the other nodes may report the keys that they
+//     issued (BurnKeys). The cluster is uninitialized at that point if the survivor lacked the log entry with
+//     Initialize.
 func NeedsInit(cmd *pb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_Initialize, *pb.Command_RestoreBackup, *pb.Command_BurnKeys:

@@ -75,13 +75,13 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	return result
 }
 
-// ForeignKeysOf returns the reported keys for some runs of positions in one tier (the keys of one length).
-// The loser of a split brain reports the keys that it may have issued, so that the winner can burn them. The
-// name has nothing to do with SQL's foreign keys.
+// ForeignKeysOf builds a report of keys that may have been issued. After a split brain, the losing cluster sends
+// such reports to the winner, which then never issues these keys. The name has nothing to do with SQL's foreign
+// keys.
 //
-// tier must include its permutation key, and runs must not be empty. The runs may overlap. If more than
-// maxRuns runs remain after merging the overlaps, ForeignKeysOf also merges the runs with the narrowest gaps
-// between them.
+// tier is the row for one key space and key length, and must include its permutation key. runs are the keys'
+// positions as ranges. There must be at least one, and they may overlap. If more than maxRuns ranges remain after
+// merging the overlaps, ForeignKeysOf also merges the ranges with the narrowest gaps between them.
 func ForeignKeysOf(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
 	return reported.New(tier, runs, maxRuns)
 }

@@ -12,14 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// recoverCluster continues the cluster with a single node. This node may lack the last entries that the other
-// nodes acknowledged, and those entries may have issued keys. So recoverCluster burns (marks as used) all
-// keys that are unused here or may have been generated since, as a restore of another cluster's backup does.
+// recoverCluster continues a cluster with a single surviving node. This node may lack the last log entries, and
+// those entries may have issued keys. So recoverCluster marks as used all keys that they could have issued: the
+// keys that are unused here, and further keys that may have been generated since. A restore of another cluster's
+// backup does the same.
 //
-// A receipt (a caller's proof that it took some keys) from before the recovery can no longer return keys. The
-// lost entries may already have returned these keys and issued them to another caller.
+// A caller needs a receipt to give back keys that it took. Receipts from before the recovery can no longer be used
+// for that, because the lost entries may already have taken back these keys and issued them to another caller.
 //
-// After the first check, recoverCluster must not refuse anything, because no caller waits for the result.
+// Once op has passed the check for a node id, recoverCluster must not refuse it, because no caller waits for the
+// result.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node")

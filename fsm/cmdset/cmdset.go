@@ -7,8 +7,9 @@
 // constants have the same value, and code uses the name of the change that it implements. The numbers are
 // stored and never change.
 //
-// No node serves below [Oldest]. The changes up to that command set have names only so that the state machine
-// can replay old logs and read old backups, and `make lint` keeps those names inside fsm.
+// A cluster must have reached the command set [Oldest] before its nodes serve requests. The changes up to that
+// command set have names only so that the state machine can replay old logs and read old backups. `make lint`
+// forbids those names outside fsm.
 package cmdset
 
 import "github.com/kgs-cluster/kgs/fsm/pb"

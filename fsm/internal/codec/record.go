@@ -18,9 +18,9 @@ func AppendRecord(b []byte, record *pb.IdempotencyRecord) []byte {
 	return append(b, record.ProtoReflect().GetUnknown()...)
 }
 
-// AppendCreated appends the deterministic encoding of a link creation's result, in the short form that an
-// idempotency record stores. That form has the log index and term, the link's key, and its time of creation.
-// The other fields of the link need not be stored, because a retried request contains them again.
+// AppendCreated encodes the result of creating a link, and appends it to b. The encoding is deterministic, and is
+// stored in an idempotency record to answer retries. It contains only the log index and term, the link's key, and
+// the time of creation. The link's other fields are left out, because a retried request contains them again.
 func AppendCreated(b []byte, result *pb.Result) []byte {
 	b = appendNumber(b, 3, result.Index)
 	b = appendNumber(b, 5, result.Term)

@@ -12,14 +12,18 @@ import (
 // IsSmall reports whether a key space began so small that a disaster suspends it (package disaster).
 type IsSmall func(keyspace string) bool
 
-// InDoubt reports whether another caller may have received the keys of an answer too, if they belong to a small
-// key space. index is the answer's log index. Keys are in doubt if the answer was stored before one of two events:
-// the latest disaster (a recovery or restore that may have lost log entries), or a split brain's report of
-// overlapping keys (ClusterState.OverlapReportedAt).
+// InDoubt reports whether the keys in a stored answer may have been issued to a second caller. index is the log
+// index of the answer. The result matters only for small key spaces (see disaster.IsSmall).
 //
-// For example, n1 stores the answer for Ann, who never receives it. n3 lacks that entry, is recovered, and
-// gives the same keys to Bob. Then n3 is lost, and n1 is recovered. The admin's list of issued keys has these
-// keys, but does not say that they are Bob's. So Ann's retry must not get them.
+// An answer is in doubt if it was stored before either of these events:
+//
+//   - The latest recovery or restore that may have lost log entries.
+//   - A report, after a split brain, that both sides issued the same keys (ClusterState.OverlapReportedAt).
+//
+// For example, node n1 stores an answer with keys for Ann, who never receives it. Node n3 lacks that log entry.
+// The cluster is recovered from n3, and gives the same keys to Bob. Then n3 is lost, and the cluster is recovered
+// from n1. The admin's list of issued keys has these keys, but does not say that they are Bob's. So Ann's retry
+// must not get them.
 func InDoubt(state *pb.ClusterState, index uint64) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {

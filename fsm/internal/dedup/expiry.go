@@ -10,10 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// An idempotency record no longer answers retries once it has expired. It becomes due for deletion an hour or
-// two later (see Txn.DueBy). Every log entry may delete more due records than it can add, so the deletion
-// keeps up with any steady rate of requests. When the rate drops, too few new entries are written to delete all
-// due records. The leader then deletes the rest with the command ExpireRecords.
+// This file deletes expired idempotency records. An expired record no longer answers retries, and may be deleted
+// an hour or two later (see Txn.DueBy).
+//
+// Normally, deletion is a side effect of applying log entries. Each entry may delete more records than it can add,
+// so deletion keeps up with any steady traffic. But after a burst of traffic, there may be too few new entries to
+// delete all records of the burst. The leader then proposes the command ExpireRecords to delete the rest.
 
 // MaxExpire is the most records that ExpireRecords deletes one by one.
 const MaxExpire = 4096

@@ -143,13 +143,13 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
 }
 
-// EstimateReissued sets ClusterState.ReissuedTo, which command sets before 7 did not maintain. If a request
-// for keys was answered at or before that log index, a retry does not get the stored answer, because the keys
-// may belong to another caller by now.
+// EstimateReissued computes a starting value for ClusterState.ReissuedTo, which command sets before 7 did not
+// maintain. ReissuedTo is a log index. Keys that were issued at or before that index may have been returned and
+// issued to another caller since, so a retry must not get them from a stored answer.
 //
-// Returned keys are issued again after a waiting time, the quarantine. So the estimate covers each stored
-// record that is old enough for its keys to have been returned and to have left the quarantine. Such a record
-// has expired, but would become valid again if a wrong clock were set back.
+// Returned keys are issued again only after a waiting time, the quarantine. So the estimate covers every
+// idempotency record that is older than the quarantine. Such a record has expired, but would become valid again if
+// a wrong clock were set back.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
@@ -251,10 +251,11 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetKeyRequests deletes the idempotency records of all requests for keys whose log index is above
-// committed. The recovery of a cluster from one surviving node calls it. The survivor's entries above that
-// index may never have been committed, so the lost nodes may have issued the same keys to other callers. A
-// retry must therefore get new keys.
+// ForgetKeyRequests deletes the stored answers to requests for keys, if their log index is above committed. A
+// retry of such a request then gets new keys.
+//
+// It is called when a cluster is recovered from one surviving node. The survivor's entries above committed may
+// never have been committed, so the lost nodes may have issued the same keys to other callers.
 func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {

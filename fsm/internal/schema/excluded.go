@@ -7,10 +7,11 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Exclusion is the value of a row in excluded_keys, the table of keys that an admin has told the cluster
-// never to issue. It records whether the key may already have been issued when it was excluded. That cannot
-// be worked out later: the other tables show that a lease covered the key's position, but not whether the
-// lease granted the key or skipped it.
+// Exclusion is the value of a row in excluded_keys, the table of keys that an admin has told the cluster never to
+// issue. It records whether the key may already have been issued when the admin excluded it.
+//
+// That fact cannot be worked out later. kgs reserves keys in ranges, and skips the excluded keys within a range.
+// The other tables record only the range, so they do not show whether a key in it was issued or skipped.
 type Exclusion byte
 
 // The values of an Exclusion.
@@ -24,10 +25,12 @@ const (
 // key space has one tier for each key length.
 const ExcludedPrefixSize = 4 + 1
 
-// ExcludedKey returns the key of a row of excluded_keys. A key space has one tier for each key length. id is
-// the id of the key space's first tier, and nth is the number of the excluded key's tier, counted from 0.
-// That tier's own id cannot be used: an admin can exclude a key of a length to which the key space has not
-// grown yet, and such a tier has no id.
+// ExcludedKey returns the key of a row of excluded_keys, the table of keys that must never be issued. A key space
+// has one tier for each key length. id is the id of the key space's first tier. nth says which tier has the
+// excluded key, counted from 0, and pos is the key's position in that tier.
+//
+// The row does not use the id of the nth tier, because that tier may not exist yet: an admin can exclude a key of
+// 7 characters while the key space still has only keys of 6.
 func ExcludedKey(id uint32, nth int, pos uint64) []byte {
 	key := binary.BigEndian.AppendUint32(make([]byte, 0, ExcludedPrefixSize+8), id)
 	return binary.BigEndian.AppendUint64(append(key, byte(nth)), pos)
