@@ -198,11 +198,11 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver marks a member as stopped if its host name does not resolve, because Kubernetes and Compose drop
-// the name of a stopped container.
+// trustResolver looks up the members whose host names did not resolve once more, and marks a member as stopped if its
+// name still does not resolve. Kubernetes and Compose drop the name of a stopped container.
 //
-// But a DNS resolver that is down, or belongs to another network, would not know running members either. So
-// trustResolver first tests the resolver, and returns an error unless it can resolve knownHost (--known-host).
+// A DNS resolver that is down, or belongs to another network, would not know running members either. So trustResolver
+// first tests the resolver, and returns an error if the resolver cannot find knownHost (--known-host).
 func (v survivorView) trustResolver(ctx context.Context, web *http.Client, knownHost string, within time.Duration) error {
 	lookup, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -369,9 +369,9 @@ func hostOf(addr string) string {
 	return u.Host
 }
 
-// isAbsent reports whether an error of connect means that no host or process is there. Other
-// errors mean that connect could not find out, for example without a network or if the host
-// name cannot be resolved.
+// isAbsent reports whether err, an error of connect, means that no host or process is at the address: the connection
+// was refused or timed out, or the host is down or unreachable. Other errors leave the question open, for example if
+// this machine has no network, or cannot resolve the host name.
 func isAbsent(err error) bool {
 	if isUnresolved(err) {
 		return false

@@ -12,16 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters corrects the numbers of burned (discarded) and remaining keys that the command prints after a
-// restore. The numbers in done would mislead the admin: keys that were issued after the backup count as burned,
-// and keys that an admin has excluded count as remaining. So useCounters fetches each key space's current
-// counters from the cluster, and copies them into done.
+// useCounters corrects the numbers of burned (discarded) and remaining keys that the command prints after a restore.
+// The restore's result, the parameter "done", would mislead the admin: it counts keys that were issued after the backup
+// as burned, and keys that an admin has excluded as remaining. So useCounters fetches each key space's current counters
+// from the cluster, and copies them into that result.
 //
-// done has one entry for each key length of a key space, but the counters are totals for the whole key space. The
+// The result has one entry for each key length of a key space, but the counters are totals for the whole key space. The
 // command therefore prints only the entry for the longest keys.
 //
-// JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the
-// restore itself succeeded.
+// JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the restore
+// itself succeeded.
 func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) {
 	if s.Out.JSON || len(done.Keyspaces) == 0 {
 		return
@@ -51,13 +51,13 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 	return !slices.ContainsFunc(all[i+1:], func(k client.RestoredKeyspace) bool { return k.Name == all[i].Name })
 }
 
-// ReplaceEstimates updates costs after a recovery. costs holds estimates of how many keys the recovery burns
-// (discards) in each key space, and how many remain. ReplaceEstimates overwrites the estimates with the actual
-// counts, and reports whether it did so.
+// ReplaceEstimates updates costs after a recovery. A recovery burns (discards) keys that may have been issued, and
+// costs holds estimates of the burned and the remaining keys in each key space. ReplaceEstimates overwrites the
+// estimates with the actual counts, and reports whether it did so.
 //
-// before and after are the key counts from before and after the recovery. They are equal if the stopped node
-// could not compute the recovery's effect, because only a running node can apply the preceding log entries. In
-// that case the estimates stay.
+// The two maps hold the key counts from before and after the recovery. Sometimes the stopped node cannot compute the
+// recovery's effect, because only a running node can apply the preceding log entries. The maps are then equal, and the
+// estimates stay.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

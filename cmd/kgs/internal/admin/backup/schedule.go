@@ -112,9 +112,9 @@ func (o *outcome) setFailure(failure string) {
 	o.failure = failure
 }
 
-// scheduler regularly writes a backup file to a store and removes the oldest ones. The age of
-// the newest file determines when the next one is due. So a restart causes no extra backup, and
-// nodes that share the store take turns.
+// scheduler regularly writes a backup file to a store (a directory or a bucket), and removes the oldest files. The next
+// backup is due one interval after the newest file in the store, whichever node wrote that file. So a restart causes no
+// extra backup, and nodes that share the store take turns.
 type scheduler struct {
 	store store
 	every time.Duration

@@ -1,12 +1,11 @@
-// Package bucket stores files in S3-compatible storage. It connects only to the configured
-// service and uses only the configured keys: it never searches files or a metadata service for
-// credentials.
+// Package bucket stores files in S3-compatible storage. It connects only to the configured service, and uses only the
+// configured access keys: it never searches files or a metadata service for credentials.
 //
-// It sends each request up to ten times, over about four seconds, if the service is busy or the connection
-// fails. Only an upload to Google is sent just once.
+// If the service is busy or the connection fails, a request is sent up to ten times, over about four seconds. The
+// exception is an upload to Google, which is sent just once.
 //
-// At Amazon, requests go to BUCKET.s3.REGION.amazonaws.com, or to its dual-stack name if the endpoint is one,
-// but never to s3-accelerate.
+// With Amazon S3, requests go to BUCKET.s3.REGION.amazonaws.com. If the configured endpoint is a dual-stack (IPv4 and
+// IPv6) name, they go to the bucket's dual-stack name instead. They never go to s3-accelerate.
 package bucket
 
 import (

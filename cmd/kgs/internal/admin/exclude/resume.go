@@ -75,13 +75,13 @@ func (r *run) excludeInUse(ctx context.Context) error {
 	return nil
 }
 
-// confirmNoKeys asks the user to confirm that no keys of the key space's current lengths are in use, and returns
-// an error without that confirmation. It is called before a suspended key space is resumed, if the user's file of
-// keys in use looks wrong in one of two ways:
+// confirmNoKeys asks the user to confirm that no keys are in use, and returns an error without that confirmation.
 //
+// To resume a suspended key space, the user supplies a file of the keys in use, so that kgs does not issue them again.
+// confirmNoKeys is called if that file looks wrong in one of two ways:
 //   - The file has no keys. A failed export leaves such a file too.
-//   - All keys in the file are longer than the key space's current keys. Any long number can pass for such a key,
-//     for example a timestamp from the wrong column.
+//   - All keys in the file are longer than the key space's current keys. Any long number can pass for such a key, for
+//     example a timestamp from the wrong column. The question is then only about keys of the current length.
 func (r *run) confirmNoKeys() error {
 	missing := "key"
 	if r.source.Longer() > 0 {

@@ -13,9 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
-// excludeIfConfirmed excludes the keys in a file. If that would revoke issued voucher codes, it asks first.
-// It works on a copy of the file, because it reads the file twice: a pipe can be read only once, and a file
-// can change while the question waits.
+// excludeIfConfirmed excludes the keys in a file, so that kgs never issues them. If that would revoke issued voucher
+// codes, it asks the user first.
+//
+// The file is read twice: in a dry run that counts those codes, and then for the exclusion. Both passes use a temporary
+// copy, because a pipe can be read only once, and a file could change while the user thinks.
 func excludeIfConfirmed(ctx context.Context, s *remote.Session, space client.Keyspace, file io.Reader, o options) error {
 	kept, err := tempfile.New("kgs-exclude-")
 	if err != nil {

@@ -39,10 +39,14 @@ func (l longerKeys) count() (sum int) {
 	return sum
 }
 
-// joined returns a key that can be read as two keys, and whose length the key space is unlikely to have reached.
+// joined looks among the file's overlong keys for an entry that is probably two keys run together. It returns an entry
+// that can be split into two keys, and whose length the key space is unlikely to have reached.
 //
-// A key space grows by one character at a time, so if keys of 6 and 12 digits are in use, keys of 7 to 11 digits are
-// too. Integers need a further test, because 999995 and 2 make up a key of 7 digits.
+// A length is unlikely if the file skips a shorter length. A key space grows by one character at a time, so if keys of
+// 6 and 12 digits were in use, the file would also have keys of 7 to 11 digits.
+//
+// Keys that are stored as integers lack their leading zeros, so two of them can join without such a gap: 999995 and 2
+// make 9999952. For integers, a length is therefore also unlikely if fewer than minPaddedKeys keys have it.
 func (l longerKeys) joined(f Form) (_ Entry, ok bool) {
 	for i, extra := range slices.Sorted(maps.Keys(l)) {
 		keys := l[extra]

@@ -19,9 +19,9 @@ const identityFile = "node.json"
 // nodeFiles are what a node creates in its data directory.
 var nodeFiles = []string{identityFile, "history.json", "rejoin.json", "LOCK", "ballast", "raft", "snapshots", "state", pidFile, AdminTokenFile}
 
-// MakePrivate hides a node's files from other users, including files that older releases wrote. The files
-// contain all links, and the secrets from which keys are derived. MakePrivate changes nothing else, since the
-// operator may have named the wrong directory.
+// MakePrivate removes other users' access to a node's files in dataDir, including files that older releases wrote. The
+// files contain all links, and the secrets from which keys are derived. MakePrivate leaves everything else in dataDir
+// alone, because the operator may have named the wrong directory.
 func MakePrivate(dataDir string) error {
 	createPrivately()
 	if !HasNode(dataDir) {

@@ -26,9 +26,11 @@ const (
 // ErrTokenUnknown means that the node has taken up a request, and may still create its token.
 var ErrTokenUnknown = errors.New("the node has not confirmed the token, but may still create it")
 
-// RequestAdminToken asks the node that runs in a data directory for a new admin token, and returns the token. If
-// ctx ends first, it withdraws the request. The error ErrTokenUnknown then means that the node may still create
-// the token. After any other error, the node creates none.
+// RequestAdminToken asks the node that runs in dataDir for a new admin token, and returns the token. The request is a
+// file in that directory.
+//
+// If ctx ends before the node answers, RequestAdminToken withdraws the request. The error ErrTokenUnknown means that
+// the node may still create the token. After any other error, the node creates no token.
 func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 	dir, err := os.OpenRoot(dataDir) // symbolic links must not lead root outside
 	if err != nil {

@@ -284,11 +284,11 @@ func checkTLS(answers []readiness) error {
 	return nil
 }
 
-// remarks returns notes for the admin: the addresses at which no usable node answers, and the closed ports that
-// affect only read replicas.
+// remarks returns notes for the admin: the addresses at which no usable node answers, and the closed ports that affect
+// only read replicas.
 //
-// With --keep, there is no note for an address whose host does not exist. A deployment that passes --keep also
-// lists the host names of nodes that it may never have had.
+// With --keep, which names the nodes that will run after an update, an address whose host does not exist gets no note.
+// A deployment that passes --keep also lists the host names of nodes that it may never have had.
 func (r rollout) remarks(answers []readiness) (remarks []string) {
 	for _, a := range answers {
 		id, isFaulty := hasFaultyCertificate(a.err)
@@ -388,11 +388,13 @@ func withCaveat(err error, answers []readiness) error {
 	return fmt.Errorf("%w; %s", err, onlyViewOf(heard, silent, "run 'kgs status' there"))
 }
 
-// votersIn returns the cluster's voters, as the ready nodes list them. It ignores the lists of nodes that are not
-// ready, because such a node may have missed the removal of a voter.
+// votersIn returns the ids of the cluster's voters, according to the nodes that are ready. A node that is not ready may
+// have missed the removal of a voter, so its list of voters is ignored.
 //
-// If no ready node lists a voter, votersIn counts each node that has answered or is named in --keep. Without
-// --keep, each address at which no node answered also counts as a voter, with the address as its id.
+// If no ready node lists a voter, votersIn guesses. It then returns:
+//   - each node that answered;
+//   - with --keep, each node that the flag names;
+//   - without --keep, each address at which no node answered. The address serves as the id.
 func (r rollout) votersIn(answers []readiness) []string {
 	var voters []string
 	assumed := slices.Clone(r.keep)

@@ -12,13 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// keptID returns the id of the row that records a former host of the base URL. The cluster keeps that host's
-// certificate, because short links with the old host may have been printed.
+// keptID returns the id of the row that records host as a former host of the base URL. The cluster keeps the
+// certificate of such a host, because short links with the old host may have been printed.
 //
-// The row is stored among the rows of the nodes' ACME settings, under an id that no node can have. Older releases
-// mistake the row for a node's settings, and so keep the certificate too. They also count the row when they pick
-// the CA that most nodes name. To make that harmless, the row names its own id as the CA (Directory), so it gets
-// only one vote. And the id sorts last, so the row loses every tie.
+// The row is stored among the nodes' ACME settings, under an id that no node can have. So older releases mistake the
+// row for a node's settings, and keep the certificate too.
+//
+// Older releases also count the row when they pick the CA that most nodes name. Two things make that harmless. The
+// row's CA (Directory) is the row's own id, so that CA gets only one vote. And "~" sorts last, so that CA loses every
+// tie.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {

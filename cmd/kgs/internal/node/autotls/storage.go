@@ -11,12 +11,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// storage implements certmagic's Storage on top of the replicated state. It can be used while this node holds the
-// cluster-wide lock for ordering certificates; lease stands for that period.
+// storage implements certmagic's Storage on top of the replicated state. A storage is usable only while this node holds
+// the cluster-wide lock for ordering certificates. The field lease represents that hold on the lock.
 //
-// Reads use the node's own copy of the state. That copy is current, because only the lock's holder writes, and
-// this node has applied the writes of earlier holders. Writes ignore the caller's context, and are canceled when
-// the node loses the lock.
+// Reads use the node's own copy of the state. That copy is current, because only the lock's holder writes, and this
+// node has applied the writes of earlier holders. Writes ignore the caller's context, and are canceled when the node
+// loses the lock.
 type storage struct{ lease *lease }
 
 // Lock has nothing to do: the lease excludes all other nodes, and the holder orders one

@@ -7,9 +7,11 @@ import (
 	"syscall"
 )
 
-// lockToParent protects a child from the terminal's Ctrl-C, which the parent handles. Only
-// Linux can end a child when its parent is killed. Elsewhere the nodes keep running; their pids
-// are in DIR/nI/kgs.pid.
+// lockToParent sets up cmd so that the terminal's Ctrl-C does not reach the child process, because this process handles
+// Ctrl-C.
+//
+// Only Linux can also stop a child when its parent is killed. On other systems the nodes then keep running. Their pids
+// are in files such as DIR/n1/kgs.pid.
 func lockToParent(cmd *exec.Cmd) (release func()) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return func() {}

@@ -94,9 +94,8 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 	}
 }
 
-// makeLeader transfers leadership to a node. It retries, because a node that has just started
-// may not count as healthy yet. It returns the latest status that has a leader, also with an
-// error.
+// makeLeader transfers leadership to the node id. It retries, because a node that has just started may not count as
+// healthy yet. Even if it fails, it returns the latest cluster status that named a leader.
 func makeLeader(ctx context.Context, api *client.Client, status client.ClusterStatus, id string) (client.ClusterStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()

@@ -1,11 +1,11 @@
 // Package procs raises GOMAXPROCS on small machines, so that bulk work does not delay requests.
 //
-// Go runs goroutines on GOMAXPROCS processors (Ps). A P polls the network when it has nothing
-// else to do; while all Ps are busy, the runtime polls only every 10 ms. An import keeps two Ps
-// busy with decoding, applying and compacting. A spare P waits for the network in the kernel,
-// which gives it a core when a request arrives.
+// Go runs goroutines on GOMAXPROCS logical processors (Ps). An idle P waits for network traffic. While all Ps are busy,
+// the runtime checks the network only every 10 ms. For example, an import keeps two Ps busy with decoding, applying and
+// compacting, so on two cores a new request could wait that long. With more Ps than cores, a spare P still waits for
+// the network, and the kernel runs that P's thread when a request arrives.
 //
-// Spare Ps are not cores. Code that divides work among cores asks [cores.Usable].
+// GOMAXPROCS therefore does not equal the number of cores. Code that divides work among cores calls [cores.Usable].
 package procs
 
 import (

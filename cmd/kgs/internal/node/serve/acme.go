@@ -114,12 +114,11 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// startACME starts the manager that gets TLS certificates from an ACME CA, and adds the manager to api. It
-// returns the additional ports to serve: HTTPS, and any port that redirects HTTP to HTTPS. Call stop before the
-// node closes.
+// startACME starts the manager that gets TLS certificates from an ACME CA, and adds the manager to api. It returns the
+// additional ports to serve: HTTPS, and any port that redirects HTTP to HTTPS. Call the returned stop function before
+// closing the node.
 //
-// A node without ACME settings runs a manager too, so that it can report on the certificates that other nodes
-// ordered.
+// A node without ACME settings runs a manager too, so that it can report on the certificates that other nodes ordered.
 func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []httpapi.Port, stop func(), err error) {
 	f := p.flags
 	c := autotls.Config{Email: f.acme.email, Directory: f.acme.directory, Log: p.log.Named("acme")}

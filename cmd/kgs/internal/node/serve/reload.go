@@ -16,9 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
-// catchHangups receives SIGHUP from now on. Signals that arrive while one is pending are
-// merged. The signal remains caught until the process exits, so that it cannot interrupt a
-// shutdown.
+// catchHangups returns a channel that receives each SIGHUP from now on. While one signal waits in the channel, further
+// signals are dropped. The handler stays installed until the process exits, so that a SIGHUP cannot kill the process in
+// the middle of its shutdown.
 func catchHangups() <-chan os.Signal {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)

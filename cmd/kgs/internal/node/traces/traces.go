@@ -1,10 +1,10 @@
 // Package traces sends a node's spans to an OpenTelemetry collector, by OTLP over HTTP.
 //
-// The SDK creates the batches and reads some environment variables itself (OTEL_TRACES_SAMPLER,
-// OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES). Package otlptracehttp sends them.
+// The OpenTelemetry SDK groups the spans into batches, and package otlptracehttp sends the batches. The SDK reads some
+// environment variables itself: OTEL_TRACES_SAMPLER, OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES.
 //
-// If the collector is down, the node retries a batch for 30 s. Then it drops the batch, and logs "dropping
-// traces". Up to 2,048 further spans are queued meanwhile, and any more are lost.
+// If the collector is down, the node retries a batch for 30 s. Then it drops the batch, and logs "dropping traces". Up
+// to 2,048 further spans are queued meanwhile, and any more are lost.
 package traces
 
 import (

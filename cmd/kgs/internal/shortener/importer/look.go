@@ -30,9 +30,9 @@ type firstLook struct {
 // look reads the first rows of a file, to preview the import. It fails if the file cannot be imported with these
 // options.
 //
-// The file may have short codes (the links' keys in another shortener) that the import would drop. If the user
-// has made no choice about the codes and can be asked, look prepares an offer to keep them. The offer must come
-// before the import: importing the file again with the codes would duplicate the links and their visits.
+// A file from another shortener may contain that shortener's short codes. If the import would drop these codes, look
+// prepares an offer to keep them, unless the user has already chosen or cannot be asked. The offer must come before the
+// import: a second import with the codes would duplicate the links and their visits.
 func look(ctx context.Context, in *rereader, o options) (*firstLook, error) {
 	mayAsk := o.mayAsk()
 	l, err := readStart(ctx, in, o.Options, mayAsk)
@@ -53,12 +53,12 @@ func look(ctx context.Context, in *rereader, o options) (*firstLook, error) {
 	return l, nil
 }
 
-// readStart reads the first rows of the input, normally as many as fit in one batch. There are two exceptions:
-//
-//   - A pipe may be slow, so readStart stops once it has a few links to show, unless the user may be asked a
-//     question about the preview (mayAsk).
-//   - If the import is to keep short codes, and is still searching for their column, readStart reads on: up to
-//     the end of a regular file, or up to one batch of a pipe.
+// readStart reads the first rows of the input for the preview, normally as many as fit in one batch. There are two
+// exceptions:
+//   - A pipe may be slow, so readStart stops once it has a few links to show. It still reads a whole batch if the user
+//     may be asked to confirm the preview (mayAsk).
+//   - If the import is to keep the file's short codes, readStart reads on until it finds their column. That search ends
+//     at the end of a regular file, or after one batch of a pipe.
 func readStart(ctx context.Context, in *rereader, o linkfile.Options, mayAsk bool) (*firstLook, error) {
 	start, err := in.start()
 	if err != nil {

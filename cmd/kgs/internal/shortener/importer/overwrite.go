@@ -70,12 +70,14 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	return rowResult{err: taken.Err}
 }
 
-// hasOtherPassword reports whether want, a row of the imported file, may have a different password than link, an
-// existing link with a password.
+// hasOtherPassword reports whether an imported row (want) may have a different password than the existing,
+// password-protected link.
 //
-// If the row has a password hash, only a node can compare it with the stored hash, and a node compares only whole
-// links. So hasOtherPassword copies the existing link, inserts the row's hash, and asks in a dry run whether
-// exactly that link exists. A plain password cannot be compared at all, so it counts as different if the import
+// If the row has a password hash, only a node can compare that hash with the stored hash, and a node compares only
+// whole links. So hasOtherPassword copies the existing link, inserts the row's hash, and asks in a dry run whether
+// exactly that link exists.
+//
+// If the row has a plain password, no comparison is possible. The password then counts as different if the import
 // overwrites links.
 func (im *importer) hasOtherPassword(ctx context.Context, link client.Link, want client.NewLink) (isOther bool, err error) {
 	if want.PasswordHash == "" {

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// isScripted reports whether a script runs the command, although stdin is a terminal.
+// isScripted reports whether a script, rather than a person, started the command. A script's stdin can be a terminal
+// too, so isScripted checks the variables CI and KGS_NO_PROMPT, and then the process group.
 //
-// A shell makes each command that a person types the leader of a new process group, and puts that
-// group in the terminal's foreground. The commands of a script stay in the group of the script.
+// When a person types a command, the shell makes that command the leader of a new process group, and puts the group in
+// the terminal's foreground. A command in a script stays in the script's group, so it is not the leader.
 func isScripted(stdin io.Reader) bool {
 	if os.Getenv("CI") != "" || isOn(os.Getenv("KGS_NO_PROMPT")) {
 		return true

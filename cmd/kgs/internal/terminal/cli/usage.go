@@ -38,9 +38,9 @@ func Args(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// RefuseEmpty returns a usage error if an argument is empty, or if one of the named flags is
-// given with an empty value. That usually comes from an unset variable in a script, which must
-// not act on a default instead.
+// RefuseEmpty returns a usage error if an argument is empty, or if one of the named flags is given with an empty value.
+// An empty value usually comes from an unset variable in a script, as in --tag "$TAG". The command must then fail
+// rather than fall back to a default.
 func RefuseEmpty(cmd *cobra.Command, flags ...string) error {
 	for _, name := range flags {
 		flag := cmd.Flags().Lookup(name)

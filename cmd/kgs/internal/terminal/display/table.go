@@ -44,9 +44,9 @@ func (t *Table) Head(names ...string) {
 	t.rows = append(t.rows, row)
 }
 
-// Row adds a row of cells or other values, which fmt formats. Empty cells become a dash.
-// Control characters are replaced, so that stored texts cannot break the line or send commands
-// to the terminal.
+// Row adds a row to the table. Each argument is a Cell, or any other value, which is formatted with fmt.Sprint. An
+// empty cell is shown as a dash. Control characters are replaced, so that stored text cannot break the line or send
+// commands to the terminal.
 func (t *Table) Row(cells ...any) {
 	var row []Cell
 	for _, value := range cells {

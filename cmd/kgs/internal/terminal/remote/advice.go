@@ -182,9 +182,11 @@ func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("%w; %s", err, otherwise)
 }
 
-// nextStep returns the advice for an error of CheckReady or NotReady, or "". It looks for texts such as
-// "[-]leader ": in the output of /readyz?verbose, the status symbol and the name of a check are stable, but
-// the words after them can change.
+// nextStep returns advice on what to do about a node that is not ready, or "" if there is none. err comes from
+// CheckReady or NotReady, and contains the output of /readyz?verbose.
+//
+// nextStep matches only the start of a failed check, such as "[-]leader ". The status symbol and the check's name are
+// stable, but the words after them can change.
 func nextStep(err error) string {
 	report := err.Error()
 	var catchUp catchUpError

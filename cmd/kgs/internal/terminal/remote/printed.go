@@ -16,9 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
-// Connection holds the flags with which the user has reached the cluster, without any secret. A
-// command that kgs prints needs them too, or it would reach another node or none. Variables need no
-// repeating, because the user's shell still has them. The zero value adds no flags.
+// Connection holds the command-line flags with which the user connected to the cluster, such as --addr, but no secrets.
+// When kgs suggests a follow-up command, it adds these flags. Otherwise that command would reach another node, or none.
+// Environment variables are left out, because the user's shell still has them. The zero value adds no flags.
 type Connection struct {
 	root  *cobra.Command
 	flags []givenFlag

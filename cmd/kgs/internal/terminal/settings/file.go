@@ -21,9 +21,9 @@ type fileEntry struct {
 	fault       error
 }
 
-// parseFile parses a configuration file: a flat YAML or JSON mapping of names to values. The
-// flags interpret the values. Names may have underscores and capitals, as in node_id. Duplicate
-// names are an error, because it would be unclear which value counts.
+// parseFile parses a configuration file: a flat YAML or JSON mapping of setting names to values. It leaves the values
+// as text, for the flags to parse. Names may have underscores and capitals, so node_id means node-id. A duplicate name
+// is an error, because it would be unclear which value counts.
 func parseFile(data []byte) ([]fileEntry, error) {
 	data, err := textfile.Decode(data)
 	if err != nil {
