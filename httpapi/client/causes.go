@@ -82,9 +82,9 @@ func rank(err error) int {
 // listCauses describes why a call failed at each address, as in "a, b: CAUSE; c: OTHER CAUSE". Addresses with the same
 // cause are listed together. errs must be addressErrors, sorted by rank.
 //
-// If the first cause is an error response from a node, the text begins with that cause, and no addresses precede it. If
-// it is the only cause, its addresses follow in parentheses. Otherwise they are left out: they are the addresses that
-// the other causes do not name.
+// If the first cause is an error response from a node, the text begins with that response instead of its addresses.
+// With no other cause, the text is "RESPONSE (a, b)". Otherwise it is "RESPONSE; c: OTHER CAUSE", and the response came
+// from the addresses that are not named.
 func listCauses(errs []error) string {
 	type group struct {
 		code      string // of a node's problem, whose details may differ between nodes

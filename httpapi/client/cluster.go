@@ -40,11 +40,14 @@ type Warning struct {
 	RequestsFail bool `json:"requests_fail,omitempty"`
 }
 
-// Clock has two times: the replicated clock, which is the latest time in the log, and the time of the nodes'
-// own clocks. Voucher codes and links with MaxVisits start and expire by the replicated clock. Other links
-// and tokens expire by the nodes' clocks.
+// Clock has the two times that a cluster uses. Cluster is the replicated clock: the latest timestamp in the raft log.
+// Nodes is the time on the nodes' system clocks.
 //
-// The replicated clock stands still while nothing is written. If it is ahead, set it back with SetClock.
+// Voucher codes and links with MaxVisits start and expire by the replicated clock. Other links and tokens expire by the
+// system clocks.
+//
+// The replicated clock stands still while nothing is written. If it is ahead of the real time, set it back with
+// SetClock.
 type Clock struct {
 	Cluster time.Time `json:"cluster"`
 	Nodes   time.Time `json:"nodes"`
@@ -111,9 +114,11 @@ func (c *Client) Join(ctx context.Context, node NewNode) error {
 	return err
 }
 
-// Remove removes a node from the cluster. It may fail with CodeNodeNotFound if an earlier
-// attempt of the same call succeeded but its response was lost. With force, it removes the node
-// even if no healthy majority remains; writes then wait until there is one.
+// Remove removes a node from the cluster. With force, it does so even if no healthy majority remains. Writes then wait
+// until a majority is healthy again.
+//
+// Remove may fail with CodeNodeNotFound although it removed the node. That happens if the response to its first attempt
+// was lost, and it retried.
 func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 	remove := idempotentCall(http.MethodDelete, "/v1/cluster/nodes/"+url.PathEscape(id))
 	remove.hold = removeTimeout
@@ -130,9 +135,9 @@ func (c *Client) Readmit(ctx context.Context, id string) error {
 	return err
 }
 
-// Init declares that the cluster is new, so that it starts to issue keys. Call it once, at an admin's command:
-// a cluster that replaces a lost one needs [Client.Restore] instead. A second call fails with
-// CodeAlreadyInitialized.
+// Init declares that the cluster is new, so that the cluster starts to issue keys. Call Init once, and only when an
+// admin asks for it. If the cluster replaces a lost cluster, call [Client.Restore] instead, or keys could be issued
+// twice. A second call of Init fails with CodeAlreadyInitialized.
 func (c *Client) Init(ctx context.Context) error {
 	_, err := c.mutate(ctx, http.MethodPost, "/v1/cluster/init", nil, nil, nil)
 	return err
@@ -142,9 +147,11 @@ type transferred struct {
 	Leader string `json:"leader"`
 }
 
-// Transfer makes another node the leader: the node to, or any node if to is "". It returns the
-// new leader if that is known. A transfer to any node is not retried after a node may have
-// received it, because the leadership would then move twice.
+// Transfer moves the leadership to the node whose id is in the parameter to. If that id is "", the cluster chooses a
+// node. Transfer returns the new leader's id, if it is known.
+//
+// With "", Transfer does not retry a request that a node may have received, because the leadership could then move
+// twice.
 func (c *Client) Transfer(ctx context.Context, to string) (leader string, err error) {
 	transfer := &call{method: http.MethodPost, path: "/v1/cluster/transfer"}
 	if to != "" {

@@ -85,8 +85,9 @@ func (e *Error) Retryable() bool {
 
 // isRateLimited reports whether the client has sent too many requests to this node.
 //
-// too_many_records has the same status, but is no limit on the client. It means that many writes of one node hang,
-// and that the node has sent 200,000 more since one of them. The error ends when that write is answered or times out.
+// The error too_many_records has the status 429 too, but is no limit on the client. It means that many of the node's
+// writes hang, and that the cluster has had to keep the results of 200,000 later writes since one of them. That error
+// ends when the hanging write is answered or times out.
 func (e *Error) isRateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords
 }
@@ -128,9 +129,11 @@ func (e *Error) Is(target error) bool {
 	return e.Code == CodeOutcomeUnknown || e.Line > 0 && e.outcomeUnknown()
 }
 
-// IdempotencyKey returns the idempotency key of the call that failed with err, where err includes ErrOutcomeUnknown. It
-// returns "" if the call had no such key. If the method accepts options, call it again and pass this key to
-// [WithIdempotencyKey]. You then learn the outcome, and the change is not made twice.
+// IdempotencyKey returns the idempotency key of a call that failed with ErrOutcomeUnknown, or "" if the call had no
+// idempotency key. err is the call's error.
+//
+// To learn the outcome, call the same method again with this key in [WithIdempotencyKey], provided that the method
+// accepts options. The change is not made twice.
 func IdempotencyKey(err error) string {
 	keyed, _ := errors.AsType[keyedError](err)
 	return keyed.key

@@ -14,9 +14,9 @@ func (c *Client) Links(ctx context.Context, q LinkQuery, opts ...Option) iter.Se
 	return itemsOf(c.LinkPages(ctx, q, opts...), func(page LinkPage) []Link { return page.Links })
 }
 
-// LinkPages returns the pages of ListLinks, from q.Cursor to the last one. q.Limit is the size
-// of a page, not a limit on the total. Config.Timeout applies to each page. An error ends the
-// sequence; the NextCursor of the previous page resumes it.
+// LinkPages iterates over the pages of ListLinks, from q.Cursor to the last page. q.Limit is the size of a page, not a
+// limit on the total. Config.Timeout applies to each page. An error ends the sequence. To resume, call LinkPages again
+// with the NextCursor of the last page that you received.
 func (c *Client) LinkPages(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[LinkPage, error] {
 	if optionsOf(opts).readAhead {
 		return c.linkPagesAhead(ctx, q, opts)

@@ -8,20 +8,21 @@ import (
 
 // This file helps a Client avoid a faulty node when several nodes share one address: a TCP load balancer, or a name
 // with several IP addresses. Each new connection to such an address may reach another node, but it may also reach the
-// faulty node several times in a row.
-//
+// faulty node several times in a row. The Client takes four measures:
 //   - The first four attempts of a call send "Prefer: require-leader". A node that is cut off from the leader then
-//     refuses at once, and closes the connection. After these attempts, and once the call has tried each address, the
-//     call lets a node wait for a leader, provided that the wait ends a second before the deadline.
-//   - With only one address, the first four attempts ignore the Retry-After of a busy node, because the next attempt
-//     may reach another node.
-//   - New connections prefer the IP addresses that have not failed. If the handshakes take over 250 ms, the Client also
-//     dials the next IP address. If there is only one, the Client dials it again.
-//   - A hedge is a second attempt that starts while the first is still unanswered (see hedge.go). If the Client has one
-//     address and a hedge succeeds at once, the Client hedges early for the next 30 s: up to four times per call, each
-//     time after 200 ms. Slow responses turn that off. Long calls get no early hedge, because it would repeat their
-//     work. A request for several keys waits for the hedge delay of a Client with four addresses, because a needless
-//     hedge would waste keys.
+//     refuses at once, and closes the connection. Later attempts let the node wait for a leader, provided that the call
+//     has tried each address, and that the wait ends a second before the call's deadline.
+//   - If the Client has only one address, the first four attempts ignore the Retry-After of a busy node, because the
+//     next attempt may reach another node.
+//   - New connections prefer the IP addresses that have not failed. If connecting takes over 250 ms, the Client also
+//     dials the next IP address, or the same IP address again if there is no other.
+//   - If the Client has only one address, it may hedge early, as described below.
+//
+// A hedge is a second attempt that starts while the first is still unanswered (see hedge.go). If a hedge succeeds at
+// once, one node behind the address probably hangs. So for the next 30 s, a call hedges after only 200 ms, up to four
+// times. Slow responses turn that off. Long calls get no early hedge, because it would repeat their work. A needless
+// hedge of a request for several keys would waste keys, so such a request waits longer: for the hedge delay that a
+// Client with four addresses would use.
 //
 // If Config.HTTPClient has its own transport, that transport does the dials and handshakes in its own way.
 
@@ -47,10 +48,10 @@ func (t *attempt) avoidNode(err error) {
 		t.avoidIP()
 	}
 
-	// If the node cannot serve requests, the client's other connections may lead to that node too, and should be
-	// replaced. Assume that only if both of these hold:
-	//   - The refusal closed this connection, as a node does. A connection that stays open leads to a proxy, which
-	//     chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection itself.)
+	// If the node answered that it cannot serve requests, the client's other connections may lead to the same node.
+	// Replace them only if both of these hold:
+	//   - The server closed this connection after the refusal, as a node does. A connection that stays open leads to a
+	//     proxy, which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection itself.)
 	//   - This connection had been used before. A refusal on a new connection says nothing about the older connections,
 	//     which have worked.
 	othersLeadThere := cannotServe(err) && t.closed && conn.Reused
@@ -71,9 +72,9 @@ func cannotServe(err error) bool {
 	return HasCode(err, CodeNoLeader) || HasCode(err, CodeStopped) || errors.Is(err, errStale)
 }
 
-// reconnect makes later requests to this address use new connections. used is the http.Client whose connections are
-// suspect. reconnect keeps the current http.Client if another call has already replaced used, or if the last reconnect
-// was too recent.
+// reconnect makes later requests to this address use new connections. The parameter used is the http.Client whose
+// connections may be dead, and reconnect replaces it with a fresh copy. Nothing is replaced if another call has done so
+// already, or if the last reconnect was too recent.
 //
 // Closing the idle connections is not enough, because net/http keeps a dead HTTP/2 connection as long as that
 // connection has open requests.

@@ -37,10 +37,12 @@ type call struct {
 	// idempotencyKey is the same in all attempts. If it is "", a mutation is only retried if it
 	// has certainly not taken effect.
 	idempotencyKey string
-	// buffered marks a request for keys that the leader may serve from its in-memory buffer. That is fast, but a retry
-	// gets different keys. If the first attempt has an idempotency key, the node uses it only for voucher codes. Once a
-	// response may have been lost, the retries go through the raft log, which can repeat its answer. So a call wastes
-	// keys at most once.
+	// buffered marks a request for keys that the leader may serve from its in-memory buffer. That is fast, but the
+	// leader does not remember the answer, so the keys in a lost response are wasted. On the first attempt, the node
+	// therefore honors an idempotency key only for voucher codes.
+	//
+	// Once a response may have been lost, the retries go through the raft log, which does remember the answer. So a
+	// call wastes keys at most once.
 	buffered bool
 	// takes is the number of keys that the call takes.
 	takes int

@@ -27,10 +27,12 @@ type RetargetFailure struct {
 
 const maxExamples, maxFailures = 5, 100
 
-// RetargetLinks replaces the prefix from with the prefix to, in the target URLs of links and of their redirect rules.
-// It works in steps, like DeleteLinks. The filter may be empty. from matches only a whole host and whole path segments:
-// "https://a.example/doc" matches "https://a.example/doc/1", but not "https://a.example/docs". Concurrent edits are
-// kept, and a retry changes no link twice.
+// RetargetLinks rewrites the target URLs of links and of their redirect rules: it replaces the URL prefix given in from
+// with the prefix given in to. The old prefix must match a whole host and whole path segments: "https://a.example/doc"
+// matches "https://a.example/doc/1", but not "https://a.example/docs".
+//
+// RetargetLinks works in steps, like DeleteLinks, but the filter may be empty. It does not overwrite concurrent edits,
+// and a retry changes no link twice.
 func (c *Client) RetargetLinks(ctx context.Context, b Bulk, from, to string) (total RetargetResult, err error) {
 	total.BulkResult, err = c.bulk(ctx, "/v1/links/bulk/retarget", bulkBody{
 		Bulk: b,

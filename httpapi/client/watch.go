@@ -71,17 +71,17 @@ func (c *Client) WatchLinks(ctx context.Context, after string, h LinkHandler) er
 	})
 }
 
-// Watch calls handle for each change of a link and for each LogIndex, one at a time. It starts
-// after the event id or log index given by after; with "", it starts with new changes. If a
-// node ends the stream, is unreachable or is cut off from the leader, Watch continues at the
-// next node. Every change is delivered once, in order. While streams keep ending early, it
-// waits between attempts, up to 2 s. It has no timeout.
+// Watch streams the changes of links. It calls handle for each change, and for each progress marker (LogIndex), one at
+// a time. Every change is delivered once, in order. The parameter after is the event id or log index after which to
+// start; with "", Watch delivers only new changes.
 //
-// Watch ends with ctx, with the first error of handle, or when a node refuses the request. The
-// error has CodeWatchGone if no node has all the changes any more, for example after a restore.
-// In this case, list the links and watch again from LinkPage.WatchAfter of the first page. If
-// no node can be reached at the start, Watch gives up after some seconds. Once it has reached a
-// node, it keeps trying until ctx ends.
+// If a node ends the stream, is unreachable or is cut off from the leader, Watch continues at the next node. While
+// streams keep ending early, Watch waits up to 2 s between attempts. If no node can be reached at the start, Watch
+// gives up after some seconds. Once it has reached a node, it keeps trying without a timeout.
+//
+// Watch returns when ctx ends, when handle returns an error, or when a node refuses the request. The error has
+// CodeWatchGone if no node still has all the missed changes, for example after a restore. In that case, list the links,
+// and watch again from the LinkPage.WatchAfter of the first page.
 func (c *Client) Watch(ctx context.Context, after string, handle func(Event) error) error {
 	w := &watching{after: after, handle: handle}
 	errs := make([]error, len(c.nodes))
