@@ -6,9 +6,9 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// withProbeAsGet turns OPTIONS for a health check into GET. HAProxy probes with OPTIONS unless it
-// is told otherwise, and echo would answer that with 204 whatever the state of the node. The
-// preflight of a browser stays as it is.
+// withProbeAsGet turns an OPTIONS request for a health check, such as /readyz, into a GET. HAProxy probes with OPTIONS
+// by default, and the web framework (echo) would answer 204 even if the node is not ready. A browser's CORS preflight
+// also uses OPTIONS, and is left unchanged.
 func (rt *Router) withProbeAsGet(r *http.Request) *http.Request {
 	if r.Method != http.MethodOptions || !rt.probes[r.URL.Path] {
 		return r

@@ -37,11 +37,11 @@ func (r Route) IsLimited() bool {
 	return strings.HasPrefix(r.Path, "/v1/") || paths.IsShlink(r.Path) && !r.IsPublic()
 }
 
-// NeedsInit reports whether a cluster refuses the route until an admin has initialized the cluster.
+// NeedsInit reports whether the route is refused until an admin has initialized the cluster ('kgs cluster init').
 //
-// That includes reads. An empty cluster may be the replacement of a lost cluster, and "no such link" or an empty export
-// would then be wrong answers. It also includes changes of tokens and members. A node that has lost its disk may look
-// like a new cluster, and must not accept changes that are meant for its healthy former cluster.
+// Even reads are refused. An empty cluster may be the replacement of a lost cluster, and "no such link" or an empty
+// export would then be wrong answers. Changes of tokens and members are refused too. A node that lost its disk may look
+// like a new cluster, and must not accept changes that are meant for its former cluster, which is still healthy.
 func (r Route) NeedsInit() bool {
 	switch r.Path {
 	case "/v1/cluster", "/v1/cluster/watch", "/v1/cluster/init", "/v1/cluster/restores", "/v1/cluster/restores/:id",
@@ -65,9 +65,9 @@ func (r Route) asksForHeader(req *http.Request) bool {
 // one looks for them.
 func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
 
-// isAudited reports whether calls of the route are logged: changes by admins, and the reads that
-// reveal secrets, which are backups and lists of voucher codes. Each page of a list is logged, because a
-// caller can begin at any cursor.
+// isAudited reports whether calls of the route go to the audit log. That is true of changes that need the role admin,
+// and of the two reads that reveal secrets: backups and lists of voucher codes. Every page of such a list is logged,
+// not just the first, because a caller can begin at any cursor.
 func (r Route) isAudited() bool {
 	revealsSecrets := r.Path == snapshotPath || r.Path == "/v1/keyspaces/:name/codes"
 	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || revealsSecrets)

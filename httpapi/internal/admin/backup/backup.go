@@ -183,9 +183,11 @@ func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
 	return r, nil
 }
 
-// backupBody reads an uploaded backup. It sets a new deadline for each read, and remembers the error that ended the
-// body. Once the body has ended, backupBody sets no more deadlines. net/http then reads from the connection to detect a
-// disconnect, and would mistake an expired deadline for a disconnect.
+// backupBody reads an uploaded backup from a request's body. It sets a new deadline for each read, so that a long
+// upload succeeds as long as it makes progress.
+//
+// It remembers the error that ended the body, such as io.EOF, and sets no deadline after that. Once the body has ended,
+// net/http reads from the connection to detect a disconnect, and would mistake an expired deadline for a disconnect.
 type backupBody struct {
 	body    io.Reader
 	control *http.ResponseController

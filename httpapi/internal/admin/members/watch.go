@@ -18,9 +18,9 @@ import (
 // notices a hung node within seconds.
 const watchPeriod = time.Second
 
-// Watch is GET /v1/cluster/watch: server-sent events with this node's view of the cluster. The
-// event `cluster` has the data of GET /v1/cluster, `keyspaces` that of GET /v1/keyspaces. Both
-// are sent at the start and after each change.
+// Watch is GET /v1/cluster/watch. It streams this node's view of the cluster as server-sent events. The event "cluster"
+// has the same data as GET /v1/cluster, and the event "keyspaces" has the same data as GET /v1/keyspaces. Each event is
+// sent at the start, and again whenever its data changes.
 func (h *Handler) Watch(_ context.Context, c echo.Context) error {
 	leave, err := h.stream.Enter(c)
 	if err != nil {

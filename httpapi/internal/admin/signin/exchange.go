@@ -16,7 +16,7 @@ import (
 var errStale = errors.New("the code has expired, was used, or belongs to another sign-in")
 
 // exchange trades an authorization code for tokens at the identity provider. Providers expect the client secret either
-// in a header or in the body. exchange tries both ways until one has worked, and then keeps to that way.
+// in a header or in the body. exchange tries the header first and then the body, and remembers which way worked.
 //
 // Package oauth2 can try both ways too, but it reports only the second error. That error may say only that the first
 // attempt used up the code, which hides the real cause.

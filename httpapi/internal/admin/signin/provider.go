@@ -166,11 +166,13 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	return said, p.addUserInfo(ctx, d, token, said)
 }
 
-// addUserInfo adds the claims from the provider's user info endpoint to said, the claims of an ID token. Some providers
-// put the email address or the groups only into the user info.
+// addUserInfo fetches more claims about a person from the provider's user info endpoint, because some providers put the
+// email address or the groups only there. It adds these claims to the parameter said, which holds the claims of the ID
+// token.
 //
 // If the user info cannot be fetched, addUserInfo returns an error only if the missing claims could change the person's
-// role or owner name. Otherwise it logs a warning, and the sign-in uses the ID token alone.
+// role, or the name under which the person owns links. Otherwise it logs a warning, and the sign-in uses the ID token
+// alone.
 func (p *provider) addUserInfo(ctx context.Context, d *discovery, token *oauth2.Token, said claims) error {
 	hasEmail := said["email"] != nil
 	settled := hasEmail && (said["email_verified"] != nil || p.AlwaysTrustEmail) // or the user info may call it unverified

@@ -1,14 +1,14 @@
-// Package signin lets people sign in through OpenID Connect, with the code flow and PKCE. They
-// get a session: a token that expires soon. The package keeps nothing about a sign-in, so each
-// step can reach another node.
+// Package signin lets people sign in through OpenID Connect, with the code flow and PKCE. A person who signs in gets a
+// session, which is a short-lived kgs token. Nodes store nothing while a sign-in is in progress, so each step can reach
+// a different node:
 //
-//  1. The page calls Start, keeps the state and the verifier in its tab, and goes to the provider.
-//  2. The provider sends the browser back to the page, with a code. The page checks the state,
-//     so that nobody can sign the person in to another account.
-//  3. The page calls Finish with the code and the verifier, and gets the token in the body of
-//     the response.
+//  1. The web UI calls Start, keeps the returned OAuth state and PKCE verifier in its browser tab, and goes to
+//     the identity provider.
+//  2. The provider sends the browser back to the web UI, with an authorization code. The web UI checks the
+//     state, so that an attacker cannot sign the person in to another account.
+//  3. The web UI calls Finish with the code and the verifier, and gets the token in the body of the response.
 //
-// This design needs no cookies, puts no token into a URL, and lets no node send a redirect.
+// This design needs no cookies, puts no token into a URL, and needs no redirect from a node.
 package signin
 
 import (

@@ -36,9 +36,9 @@ type stateJSON struct {
 	RedemptionsLost bool      `json:"redemptions_lost,omitempty"`
 }
 
-// newStateJSON converts the state of a code to the response of Verify. The response normally shows the code
-// in its canonical spelling. A mistyped code has no such spelling, so the response shows typed, the text that
-// the client sent.
+// newStateJSON converts the state of a voucher code to the response of Verify. The parameter typed is the code as the
+// client sent it. The response normally shows the code in its canonical spelling. A mistyped code has no such spelling,
+// so the response then repeats the client's text.
 func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 	return stateJSON{
 		Code:            cmp.Or(state.Code, typed),

@@ -33,9 +33,10 @@ var (
 	errSlow     = tooLarge("reading the file takes more than %v", maxTime)
 )
 
-// readAtMost reads all of r, and returns the error tooLong if r has more than limit bytes. It allocates a buffer of the
-// expected size at once, because a growing buffer would need twice the memory. If expected is negative, which means
-// unknown, it allocates limit bytes.
+// readAtMost reads all of r, and returns the error tooLong if r has more than limit bytes.
+//
+// The parameter expected is the likely size of the data. readAtMost allocates a buffer of that size at once, because
+// growing a buffer would need twice the memory. A negative size means unknown, and the buffer then has limit bytes.
 func readAtMost(r io.Reader, expected, limit int64, tooLong error) ([]byte, error) {
 	if expected < 0 || expected > limit {
 		expected = limit

@@ -26,9 +26,11 @@ var (
 	errManyLines = problem.BodyTooLarge.Errorf("more than %d lines", maxLines)
 )
 
-// readLines calls visit for each line in order, without blank lines at the end. Lines end with
-// \n or \r\n; the last one may end with the input. Only one line is in memory at a time.
-// readLines returns errManyLines or the reader's error.
+// readLines splits the body of a batch into lines, and calls visit for each line in order. A line ends with \n, with
+// \r\n, or with the end of the input. Blank lines at the end of the input are skipped. Only one line is in memory at a
+// time.
+//
+// readLines returns errManyLines if there are more than maxLines lines. Any other error comes from input.
 func readLines(input io.Reader, visit func(line)) error {
 	reader := bufio.NewReaderSize(input, maxLine+2) // fits maxLine bytes and \r\n
 	count, blanks := 0, 0

@@ -169,8 +169,8 @@ func isRanked(next string) bool {
 const maxEmptyPages = 10
 
 // findLinks returns the next page of a list of links, and skips empty pages. The node scans a limited number of links
-// for each page, so a page before the last can be empty if few links match. findLinks reads up to maxEmptyPages pages
-// to find one with a link. The log index and the total of the result come from the first page that it read.
+// for each page, so if few links match, a page can be empty although more pages follow. findLinks reads up to
+// maxEmptyPages pages to find a page with a link. The result's log index and total come from the first page read.
 func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	list, err := h.Node.List(ctx, level, q)
 	isFirst := q.After == ""

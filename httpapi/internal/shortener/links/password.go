@@ -31,12 +31,15 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 	})
 }
 
-// setHash takes the password from body, and sets *hash to its slow hash.
+// setHash takes the link's password from body, and stores a slow, salted hash of the password in *hash.
 //
-// If the request has an idempotency key, setHash also replaces idem.Fingerprint. The usual fingerprint is a fast hash
-// of the whole body, so anyone who can read the raft log could use it to try passwords quickly. The new fingerprint
-// covers the slow hash and the body without the password. A retry must get the same fingerprint on any node, so the
-// salt is not random then, but derived from the idempotency key and the rest of the request.
+// If the request has an idempotency key, setHash also replaces idem.Fingerprint, the hash by which kgs checks that a
+// retry has the same content. The usual fingerprint is a fast hash of the whole body, so anyone who can read the raft
+// log could use it to try passwords quickly. The new fingerprint covers the slow hash and the body without the
+// password.
+//
+// A retry must get the same fingerprint on any node. So with an idempotency key the salt is not random, but derived
+// from that key and the rest of the request.
 func (h *Handler) setHash(ctx context.Context, c echo.Context, body []byte, hash *string, idem *pb.IdempotencyKey) error {
 	text, rest, err := cutPassword(body)
 	if err != nil {

@@ -102,11 +102,12 @@ func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkReques
 	return h.runBulk(ctx, c, req, edit.action)
 }
 
-// StoredTag returns the tag to rename or delete, given what the user typed. That is typed itself if some link has
-// exactly this tag, and otherwise its normalized spelling (see tagname.Clean).
+// StoredTag returns the tag that a rename or a deletion should act on, given the text that the user typed. If some link
+// has exactly that text as a tag, StoredTag returns the text unchanged. Otherwise it returns the normalized spelling
+// (see tagname.Clean).
 //
-// A filter would match both spellings. But the list of tags shows them as two tags, so a rename or a deletion must
-// affect only one of them.
+// A filter would match both spellings. But the list of tags shows the two spellings as separate tags, so a rename or a
+// deletion must affect only one spelling.
 func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	spellings := tagname.Spellings(typed)
 	if len(spellings) == 1 {
@@ -121,9 +122,12 @@ func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	return spellings[1], nil
 }
 
-// RetagStep runs one step of a bulk action that changes the tags of links. It visits the links that have tag and whose
-// keys sort after the argument after. From each link it removes the tags in remove, spelled exactly as they are stored,
-// and adds the tags in add. Pass next as after to run the next step; next is "" after the last link.
+// RetagStep runs one step of a bulk action that changes the tags of links. It goes through the links that have the
+// given tag, in the order of their keys. From each link it removes the tags listed in remove, which must be spelled
+// exactly as they are stored. It then adds the tags listed in add.
+//
+// The parameter "after" is a cursor. Pass "" for the first step, and the result "next" of the previous step for each
+// later step. An empty "next" means that no links remain.
 func (h *Handler) RetagStep(ctx context.Context, c echo.Context, tag, after string, remove, add []string) (result BulkResult, next string, err error) {
 	edit := bulkEdit{remove: remove, add: add, exact: true}
 	step, err := h.stepBulk(ctx, c, bulkRequest{filter: fsm.LinkFilter{Tags: []string{tag}}, after: after}, edit.action)

@@ -17,15 +17,15 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Watch is GET /v1/watch: link changes as server-sent events, in log order, as this node
-// applies them. Event ids are positions in the log, so clients can continue after any event, on
-// any node.
-//
-//   - index, first and every few seconds: this node's position in the log, and the milliseconds
-//     since it heard from the leader
-//   - created, changed: the link right after the change
-//   - deleted: the link's key and domain
-//   - gone, always last: the following changes are not available here; the data is a problem
+// Watch is GET /v1/watch. It streams the changes of links as server-sent events, in the order in which this node
+// applies them from the raft log. An event's id is its position in the log, so a client can continue after any event,
+// on any node. These are the events:
+//   - "index" comes first, and then every few seconds. It has this node's position in the log, and the milliseconds
+//     since the node heard from the leader.
+//   - "created" and "changed" have the link as it was right after the change.
+//   - "deleted" has the link's key and domain.
+//   - "gone" ends the stream, and says that this node does not have the next changes. Its data is an error in the API's
+//     format.
 func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 	after, err := watchAfter(c.Request())
 	if err != nil {

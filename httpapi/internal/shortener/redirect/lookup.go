@@ -19,12 +19,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// lookUp returns the link for a key if that link currently redirects. at is the key as it is stored. If isVisit is true
-// and the link has a visit limit, lookUp uses up one visit through the raft log, unless the request comes from a
-// crawler or a prefetching browser.
+// lookUp returns the link for a key if that link currently redirects. The result "at" is the key as it is stored, which
+// may be spelled differently. If isVisit is true and the link has a visit limit, lookUp uses up one visit through the
+// raft log. Crawlers and prefetching browsers use up no visits.
 //
-// Every route that looks up a key without a token must use lookUp, which limits the rate of misses. Each such lookup
-// reveals whether the key has a link, and short keys can be guessed.
+// Every route that looks up a key without a token must use lookUp, because lookUp limits how often an address may
+// request unknown keys. Each lookup reveals whether the key has a link, and short keys can be guessed.
 func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisit bool) (at string, link *pb.Link, err error) {
 	if h.missLimits != nil {
 		if err := h.limitMisses(c.Request()); err != nil {

@@ -21,10 +21,11 @@ func originalPath(r *http.Request) string {
 	return r.URL.EscapedPath()
 }
 
-// fillIn replaces the placeholders {DOMAIN} and {ORIGINAL_PATH} in the URL target with domain and path. In the query of
-// target, the values are query-escaped. Elsewhere, a slash before the placeholder merges with the leading slash of
-// path: "/old/{ORIGINAL_PATH}" becomes "/old/abc" for the path "/abc". fillIn returns "" if the values are too long for
-// a URL.
+// fillIn replaces the placeholders {DOMAIN} and {ORIGINAL_PATH} in a target URL with the given domain and path. It
+// returns "" if these values are too long for a URL.
+//
+// In the URL's query, the values are query-escaped. Elsewhere, fillIn avoids a double slash: "/old/{ORIGINAL_PATH}"
+// becomes "/old/abc" for the path "/abc".
 func fillIn(target, domain, path string) string {
 	beforeFragment, _, _ := strings.Cut(target, "#")
 	beforeQuery, _, _ := strings.Cut(beforeFragment, "?")

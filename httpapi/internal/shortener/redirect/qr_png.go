@@ -17,9 +17,10 @@ var compressors = sync.Pool{New: func() any {
 	return w
 }}
 
-// drawPNG writes a PNG file (ISO/IEC 15948) with one bit per pixel. Package image/png would visit each of up
-// to four million pixels, although most lines repeat the one above. A sheet of large QR codes would then take
-// longer than its requests can wait.
+// drawPNG writes a QR code as a PNG file (ISO/IEC 15948) with one bit per pixel.
+//
+// Package image/png would be too slow. It processes each of up to four million pixels, although most rows of a QR code
+// repeat the row above. The requests for a page full of large QR codes would then time out.
 func drawPNG(buf *bytes.Buffer, code *qr.Code, size int) error {
 	compressor := compressors.Get().(*zlib.Writer)
 	defer compressors.Put(compressor)

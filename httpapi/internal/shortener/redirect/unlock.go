@@ -195,9 +195,10 @@ type formError struct {
 
 func (e formError) Unwrap() error { return e.error }
 
-// guesses holds this node's rate limits for wrong passwords: one budget for each link, and one for each IP address at
-// each link. The budgets identify a link by its password hash, so a new password starts with full budgets. The budget
-// of an address is much smaller than the link's, so that one address cannot lock other visitors out.
+// guesses holds this node's rate limits for wrong link passwords. Each link has one budget for all its visitors
+// (ofLink), and one budget for each IP address (ofAddress). An address's budget is much smaller than the link's, so
+// that one address cannot lock other visitors out. The budgets identify a link by its password hash, so a new password
+// starts with full budgets.
 type guesses struct{ ofAddress, ofLink *limits.Rate }
 
 func newGuesses() guesses {

@@ -183,8 +183,8 @@ func languageTag(text string) (string, error) {
 // CheckLanguages returns an error if a redirect rule in list has a language tag that could never match a visitor.
 //
 // Earlier releases accepted such tags. So CheckLanguages accepts a tag that the link already has; otherwise nobody
-// could edit the link's other rules. The function stored returns the link's current rules. It may be nil, and is called
-// only if list has such a tag.
+// could edit the link's other rules. To find out, it calls the callback "stored", which returns the link's current
+// rules. The callback may be nil, and is called only if list has such a tag.
 func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 	if stored != nil {
 		stored = sync.OnceValues(stored)

@@ -14,9 +14,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// shlinkKinds maps our kinds of problems to the type, title and status that Shlink uses for them. The error
-// code remains ours. shlinkProblems does the same for single problems, where Shlink has several types for one
-// of our kinds.
+// These maps translate errors of kgs to the type, title and status that Shlink uses. The error code stays that of kgs.
+//
+// shlinkKinds has one translation for a whole kind of error. If Shlink has several types for one kind, shlinkProblems
+// has the translations of the individual errors.
 var shlinkKinds, shlinkProblems = func() (map[*problem.Kind]*problem.Kind, map[*problem.Error]*problem.Kind) {
 	of := func(k *problem.Kind, status int, name, title string) *problem.Kind {
 		return &problem.Kind{Status: status, Code: k.Code, Title: title, URI: errorPrefix + name}

@@ -85,11 +85,13 @@ func (h *Handler) matchDomains(ctx context.Context, r *http.Request, level clust
 	return nil
 }
 
-// find returns the matching links up to the end of the requested page. It has two strategies.
+// find returns the matching links, from the first match to the end of the requested page. It normally reads the links
+// in the requested order and stops early, which is fast if many links match.
 //
-// The first reads the links in the requested order and stops early, which is fast if many links match. The second reads
-// all matches and sorts them. find uses the second if the order has no index, if matches are too rare for the first, or
-// if there are so few links that it can afford an exact total.
+// In three cases it reads all matches instead, and sorts them itself:
+//   - The requested order has no index.
+//   - Matches are too rare for the normal method.
+//   - There are so few links that reading them all is cheap, which gives an exact total.
 func (s *search) find() (matches, error) {
 	list, domains := s.w.byKey, []string{s.w.domain}
 	switch {

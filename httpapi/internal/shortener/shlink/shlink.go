@@ -1,13 +1,13 @@
-// Package shlink serves the REST API of Shlink (https://shlink.io), version 3, as far as kgs
-// has the data for it. It only translates: packages links and domains check and make the
+// Package shlink serves the REST API of Shlink (https://shlink.io), version 3, as far as kgs has the data for it. The
+// package only translates requests and responses. The packages links and domains validate the requests and make the
 // changes.
 //
-// A program that was written for Shlink only needs another base URL. kgs ignores the input that Shlink
-// ignores too. If kgs cannot honor any other JSON field or query parameter, it answers with Shlink's error
+// A program that was written for Shlink only needs another base URL. Where Shlink ignores some input, kgs ignores it
+// too. If kgs cannot honor a JSON field or query parameter that Shlink would honor, it answers with Shlink's error
 // invalid-data. A route that kgs cannot support answers 501 not_supported.
 //
-// Lists are sorted by short code by default. For a sort order that has no index, the node reads all matching
-// links, up to 100,000. A client can page through at most the first 10,000 items of a list.
+// Lists are sorted by short code by default. For a sort order that has no index, the node reads all matching links, up
+// to 100,000. A client can page through at most the first 10,000 items of a list.
 package shlink
 
 import (

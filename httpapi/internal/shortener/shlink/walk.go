@@ -13,11 +13,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// maxWalk is how many links one request may read. Shlink's lists have numbered pages, any order
-// and totals. kgs has no index of page numbers, so it reads all links before a page. For an
-// order without an index, or for the visits of a tag or of all links, it reads all matching
-// links. Requests that would exceed the limit are refused. Reading 100,000 links takes about
-// 0.06 s of CPU time, or 0.35 s with their visits.
+// maxWalk is how many links one request may read. A request that would read more is refused. Reading 100,000 links
+// takes about 0.06 s of CPU time, or 0.35 s with their visits.
+//
+// A request can need that many links because Shlink's lists have numbered pages, arbitrary sort orders and totals. To
+// serve page 50, kgs must read the links of the 49 pages before it. And kgs must read all matching links to sort them
+// in an order that has no index, or to list the visits of a tag or of all links.
 const maxWalk = 100_000
 
 // maxSearches is how many pages of links one request may read while it searches for a text. maxWalk does not bound such

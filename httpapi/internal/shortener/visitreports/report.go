@@ -122,10 +122,12 @@ func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 // maxDetails limits the names of one kind in a response. All countries fit.
 const maxDetails = 256
 
-// detailsJSON converts visit counts by name, such as by browser, into a list with the most frequent names. The list
-// adds up to people, which is the number of visits without bots: an entry named client.OtherNames holds the visits that
-// the listed names do not cover. The argument empty is the name to show for "". If counts is nil, the list has no
-// entries.
+// detailsJSON converts visit counts by name, such as by browser, into a list of the most frequent names. If counts is
+// nil, the list has no entries.
+//
+// The parameter "people" is the total number of visits without bots. The list adds up to that total, because an extra
+// entry, client.OtherNames, holds the visits that the listed names do not cover. The parameter "empty" is the label to
+// show for visits that have no name.
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
 	for i, n := range fsm.MostFirst(counts) {

@@ -51,8 +51,8 @@ type element struct {
 	key   string
 }
 
-// add counts one visit of the link key, and returns by how many bytes the pending visits have grown. If mayGrow is
-// false and the visit would need more memory, add does not count it, and ok is false.
+// add counts one visit of the link with this key, and returns how many bytes of memory that took. If mayGrow is false
+// and the visit would need more memory, the visit is not counted, and ok is false.
 //
 // add copies the key and the referrer, because they are substrings of the request, and would keep the rest of the
 // request in memory.

@@ -1,12 +1,11 @@
-// Package webhooks serves the routes that manage webhooks, and sends the events that the state
-// machine has queued for them. It owns the connections to the receivers; all other state is in
-// the log.
+// Package webhooks serves the routes that manage webhooks, and delivers the events that the state machine has queued
+// for each webhook. The package holds only the connections to the receivers. All other state is replicated through the
+// raft log.
 //
-// Only the leader sends, with one goroutine and one request at a time for each webhook. It
-// records the outcome of a request in the log before it starts the next one. So a new leader
-// repeats at most one request, and every node knows the state of every webhook. The sender
-// retries a failed delivery at the time that the state machine has recorded
-// (fsm/internal/shortener/webhooks).
+// Only the leader delivers events, with one goroutine and one request at a time for each webhook. The leader records
+// the outcome of a request in the log before it starts the next request. So a new leader repeats at most one request
+// per webhook, and every node knows the state of every webhook. After a failed delivery, the state machine sets the
+// time of the retry (see fsm/internal/shortener/webhooks).
 package webhooks
 
 import (

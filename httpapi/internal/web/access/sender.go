@@ -9,13 +9,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 )
 
-// This file keeps retries idempotent while an admin turns authentication on, when some nodes already require tokens and
-// others do not.
+// This file keeps retries idempotent while an admin turns authentication on. During that change, some nodes already
+// require tokens and others do not, so a request and its retry may reach nodes with different settings.
 //
-// A client may send a request to a node of one kind, and the retry to a node of the other kind. Answers are stored
-// under the idempotency key and the token's owner, so the retry finds the first answer only if both nodes use the same
-// owner. Therefore a node that requires no token still takes this owner from a valid token. The token has no other
-// effect on that node: it limits nothing, and owns no link or key.
+// The answer to a request is stored under the idempotency key together with the owner of the request's token. The retry
+// finds that answer only if both nodes use the same owner. So even a node that requires no token reads the owner from a
+// valid token, for this purpose only. On that node, the token limits nothing, and owns no link or key.
 
 // sender is the bearer of a valid token that the request did not need.
 type sender struct {
@@ -59,13 +58,16 @@ func bearerOfKey(c echo.Context, key string) fsm.Bearer {
 	return s.Bearer
 }
 
-// noteDefaultKeyspace must be called for a request that names no key space. It matters only if this node requires no
-// token, but the request has a token that is limited to a key space, say "orders".
+// noteDefaultKeyspace keeps a retry from getting keys of the wrong key space while an admin turns authentication on.
+// Call it for each request that names no key space.
 //
-// This node then serves the request from the default key space, while a node that requires tokens would use "orders".
-// So noteDefaultKeyspace leaves "orders" out of the request's idempotency fingerprint, and the two nodes get different
-// fingerprints. Otherwise a retry at the other node would take the stored answer, whose key numbers belong to the
-// default key space, and turn them into keys of "orders".
+// Suppose that the request's token is limited to the key space "orders". A node that requires tokens serves the request
+// from "orders". A node that requires none serves it from the default key space, and the stored answer has the numbers
+// of keys in that key space. If a retry reached a node of the first kind, that node would turn the stored numbers into
+// keys of "orders".
+//
+// So on a node that requires no token, noteDefaultKeyspace leaves "orders" out of the request's fingerprint, the hash
+// that a retry must match. The two nodes then compute different fingerprints, and the stored answer is not reused.
 func noteDefaultKeyspace(c echo.Context) {
 	if s, ok := c.Get(senderKey).(*sender); ok && s.Keyspace != fsm.DefaultKeyspace {
 		s.Keyspace = ""

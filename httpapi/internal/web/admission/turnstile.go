@@ -18,14 +18,15 @@ const (
 	turnsPerThread = 8
 )
 
-// Turnstile returns the Cost of a cheap route that thousands of clients may call nonstop.
+// Turnstile returns middleware (a Cost) that keeps a flood of cheap requests from delaying raft. Use it for a route
+// that thousands of clients may call nonstop.
 //
 // Without a turnstile, the goroutines of all these requests would wait in Go's run queue. The goroutines of raft and
 // the store would then queue behind them after each time slice and each system call. With the turnstile, most of the
 // requests wait on a channel instead, and the run queue stays short.
 //
-// The turnstile refuses no request. It needs no deadline either, because a request holds its turn only while it yields
-// to the scheduler once, not while its handler runs.
+// The turnstile refuses no request. It needs no deadline either, because a request holds its place in the channel only
+// while it yields to the scheduler once, not while its handler runs.
 func Turnstile() Cost {
 	turns := make(chan struct{}, turnsPerThread*cores.Threads())
 

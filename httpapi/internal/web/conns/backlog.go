@@ -9,9 +9,9 @@ import (
 // backlogStep is how often AwaitBacklog looks.
 const backlogStep = time.Millisecond
 
-// AwaitBacklog waits until the server has accepted all connections in the kernel's backlog of l, but at most for the
-// duration longest. Call it before closing l. Closing l resets the connections in the backlog, whose clients may
-// already have sent a request.
+// AwaitBacklog waits until the server has accepted all connections that the kernel has queued for the listener l. The
+// parameter longest limits the wait. Call AwaitBacklog before closing the listener, because closing it resets the
+// queued connections, whose clients may already have sent a request.
 func AwaitBacklog(ctx context.Context, l net.Listener, longest time.Duration) {
 	waitWhile(ctx, longest, backlogStep, func() bool { return hasBacklog(l) })
 }

@@ -39,14 +39,14 @@ const (
 
 // limitedListener limits the number of open connections, counts them, and logs a warning when it reaches the limit.
 //
-// At the limit, a new connection displaces others: the listener closes the connections that have been idle the longest.
-// So a client cannot keep others out just by opening connections. If no connection is idle, the new connection waits
-// until a response has been sent, and later connections wait in the kernel's backlog. Refusing them would only make
-// their clients connect again.
+// At the limit, the listener makes room for a new connection by closing the connections that have been idle the
+// longest. So a client cannot keep other clients out just by opening connections. If no connection is idle, the new
+// connection waits until a response has been sent, and later connections wait in the kernel's backlog. Refusing them
+// would only make their clients connect again.
 //
-// A client may send a request just as its connection is displaced, and then cannot know whether the request had an
-// effect. So while connections may be displaced, the responses to clients that pause between requests ask these clients
-// to close their connection themselves (see ShouldClose).
+// Closing an idle connection has a risk: the client may send a request at that very moment, and then cannot know
+// whether the request had an effect. Clients that pause between requests are the most exposed. So while the listener
+// may have to make room, responses ask these clients to close their connection themselves (see ShouldClose).
 type limitedListener struct {
 	net.Listener
 	limit   int
@@ -275,9 +275,10 @@ func WithConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, countedOf(conn))
 }
 
-// ShouldClose reports whether the response to r should ask the client to close its connection. That is the case if a
-// new connection is waiting because the limit on connections is reached. It is also the case if the listener may soon
-// close idle connections to make room, and this client pauses long enough between requests to be affected.
+// ShouldClose reports whether the response to r should ask the client to close its connection. There are two reasons:
+//   - The limit on connections is reached, and a new connection is waiting.
+//   - The listener may soon close idle connections to make room, and this client pauses between requests for long
+//     enough to count as idle.
 func ShouldClose(r *http.Request) bool {
 	conn, _ := r.Context().Value(connKey{}).(*countedConn)
 	return conn != nil && (conn.of.full.Load() || conn.of.crowded.Load() && conn.paused.Load())

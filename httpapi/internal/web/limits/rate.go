@@ -1,7 +1,7 @@
-// Package limits keeps one client from using up a node's resources. It limits requests per second ([Rate]),
-// concurrent requests ([Slots]), memory ([Budget]) and the time for password hashes ([Hashing]). The limits
-// are kept in memory, and apply to each node separately. The calling package decides what counts against a
-// limit, and for which [Client].
+// Package limits keeps one client from using up a node's resources. It limits requests per second ([Rate]), concurrent
+// requests ([Slots]), memory ([Budget]) and the time for password hashes ([Hashing]). The limits are kept in memory,
+// and apply to each node separately. The calling package decides what counts against a limit, and which [Client] is
+// charged.
 package limits
 
 import (
@@ -36,9 +36,9 @@ func ClientAt(address netip.Addr) Client {
 // would need maxClients addresses, each of which has a full budget anyway.
 const maxClients = 65_536
 
-// Rate is a rate limit with one token bucket for each client. To bound its memory, it keeps the buckets in two maps,
-// young and old. When a client is active, its bucket moves to young. When young is full, Rate drops the map old, and
-// young takes its place.
+// Rate is a rate limit with one token bucket for each client. To bound its memory, Rate forgets idle clients. It keeps
+// the buckets in two maps, named young and old. A client's bucket moves to the young map whenever the client is active.
+// When the young map is full, Rate drops the old map, and the young map becomes the old map.
 type Rate struct {
 	rate  rate.Limit
 	burst int

@@ -63,8 +63,8 @@ func IsSiteFile(key string) bool { return strings.Contains(key, ".") && siteFile
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
 
-// everyday lists words that can be aliases, but that kgs never issues as keys, because visitors would mistake them for
-// pages of the site.
+// everyday lists common words that kgs never issues as keys, because visitors would mistake such links for pages of the
+// site. Users may still choose these words as aliases.
 //
 // The list must be the same in every release. To answer a retry, a node computes the keys again from their stored
 // numbers, and it must skip the same keys as the node that answered first.

@@ -13,12 +13,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// errorTable maps errors of the node to problems. It lists first the errors that kinds.go declares with
-// kindOf, then otherErrors. The first row that matches by errors.Is wins. The order matters, for example,
-// when a key space is exhausted: that error may also match fsm.ErrNotEnoughUnused.
+// errorTable maps the node's errors to the errors that clients see (problems). The first row that matches by errors.Is
+// wins. The errors that kinds.go declares with kindOf come first, and otherErrors follow. The order matters because an
+// error can match two rows. For example, the error for an exhausted key space may also match fsm.ErrNotEnoughUnused.
 //
-// Errors that are not in the table are bugs: they are logged and shown without their text.
-// fsm.ErrInvalidCommand is one of them, because a handler must never send an invalid command.
+// An error that is not in the table indicates a bug. It is logged, and the client does not see its text.
+// fsm.ErrInvalidCommand is left out on purpose, because a handler must never send an invalid command.
 var errorTable []errorRow
 
 func init() { errorTable = append(errorTable, otherErrors...) }

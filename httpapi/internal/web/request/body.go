@@ -79,9 +79,9 @@ func RequireJSON(c echo.Context) ([]byte, error) {
 	return body, err
 }
 
-// BoundedBody limits the body to limit bytes. It returns an error at once if Content-Length is
-// larger. Otherwise reading fails at the limit and the connection is closed. Reading also fails if
-// the body is compressed.
+// BoundedBody returns a reader for the request's body that allows at most limit bytes. If Content-Length exceeds the
+// limit, BoundedBody returns an error at once. If the body only turns out to be too long while it is read, the read
+// fails, and the connection is closed. Reading also fails if the body is compressed.
 func BoundedBody(c echo.Context, limit int64) (io.Reader, error) {
 	r := c.Request()
 	if r.ContentLength > limit {
@@ -153,9 +153,9 @@ func needsDiscarding(r *http.Request) bool {
 	return err == nil
 }
 
-// DiscardBody sends the response, then reads and discards the rest of the body for a while.
-// Many clients read the response only after they have sent the whole body. They would never see
-// it if the connection were closed earlier.
+// DiscardBody flushes the response, and then reads and discards the rest of the request's body, for a limited time.
+// Many clients read the response only after they have sent the whole body. If the server closed the connection earlier,
+// these clients would never see the response.
 func DiscardBody(c echo.Context, drain *conns.Drain) {
 	r := c.Request()
 	if !needsDiscarding(r) {

@@ -64,12 +64,13 @@ func BodyRead(c echo.Context, began time.Time) {
 	}
 }
 
-// Queue calls wait, which waits for a free slot, and limits that wait so that the request keeps enough time for its
-// work. Otherwise each request in a long queue would start just before its deadline, and fail.
+// Queue limits how long a request waits for its turn, so that the request keeps enough time for its work. Otherwise
+// each request in a long queue would start just before its deadline, and fail. The callback wait does the waiting, and
+// gets a context with the limit.
 //
-// A client that has sent X-Kgs-Timeout gives up soon after that timeout, so its request may wait for only half of the
+// A client that sent X-Kgs-Timeout gives up soon after that timeout, so its request may wait for only half of the
 // remaining time. Any other request may wait for all of the remaining time, and its deadline is then extended by the
-// time that it has waited.
+// time that it waited.
 func Queue(ctx context.Context, r *http.Request, wait func(context.Context) error) error {
 	d, ok := ctx.Value(selfKey{}).(*Context)
 	if !ok {

@@ -1,8 +1,8 @@
-// Package request reads the parts of a request that all routes treat alike: the body, the
-// timeout, the query, cursors and common headers. It bounds the size of a body and the time
-// that it may take. Its only state is the deadline of each request.
+// Package request reads the parts of a request that all routes treat alike: the body, the timeout, the query, cursors
+// and common headers. It limits the size of a body, and the time that a client may take to send the body. The package's
+// only state is the deadline of each request.
 //
-// Its errors are problems that a handler can return as they are.
+// Its errors are already in the form that clients see (see package problem), so a handler can return them unchanged.
 package request
 
 import (

@@ -27,11 +27,11 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	return peer
 }
 
-// reportedClients returns the client according to X-Forwarded-For (legacy) and according to Forwarded (standard). proxy
-// is the peer of the connection.
+// reportedClients returns the client's address twice: according to X-Forwarded-For (legacy), and according to Forwarded
+// (standard). proxy is the peer of the connection.
 //
-// If one header is absent or names only trusted proxies, both results come from the other header. In a chain of
-// proxies, the outer proxies, which see the real client, may write only one of the two headers.
+// If one header is absent or names only trusted proxies, both results come from the other header. The reason is that in
+// a chain of proxies, the outermost proxy, which sees the real client, may write only one of the two headers.
 func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, standard netip.Addr) {
 	lines := r.Header["X-Forwarded-For"]
 	legacy, inLegacy := s.clientIn(lines, proxy)

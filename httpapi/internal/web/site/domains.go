@@ -30,10 +30,12 @@ func hostName(authority string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// servedAt returns the added domain that is served at a host and port, or "" for the default domain. Unlike domainAt,
-// it also returns a deleted domain that once had links. Otherwise the printed short URLs of that domain would lead to
-// the default domain's links with the same keys. A deleted domain does not count if this node's settings give its host
-// to the default domain.
+// servedAt returns the name of the domain that is served at authority (a host and a port), or "" for the default
+// domain.
+//
+// Unlike domainAt, servedAt also returns a deleted domain that once had links. Otherwise a printed short URL of the
+// deleted domain would lead to the default domain's link with the same key. The exception is a host that this node's
+// settings now assign to the default domain.
 func (s *Site) servedAt(set *fsm.DomainSet, authority string) string {
 	if domain := domainAt(set, authority); domain != "" || set == nil {
 		return domain

@@ -36,15 +36,16 @@ func (h *shownHosts) mayHave(name string) bool {
 	return has || h.isPartial || h.count.Load() >= maxShownHosts
 }
 
-// MayServeDefault reports whether the host name may be in short URLs of the default domain that clients have received,
-// although ServesDefault does not know that host. Adding the host as a new domain would break these short URLs.
+// MayServeDefault reports whether adding the host name as a new domain might break short URLs of the default domain
+// that clients already have. It covers the hosts that ServesDefault does not know.
 //
-// That can happen only without a base URL. Each client then gets short URLs under whichever host it used to reach a
-// node, so any host may be in use.
+// The risk exists only without a base URL. Each client then gets short URLs under whichever host it used to reach a
+// node, so any host may be in use, and the result is normally true.
 //
-// The exception is a cluster that somebody is only trying out: it needs no tokens (guarded is false), it has no trusted
-// proxies, and r has arrived over the loopback interface. There, a host counts only if this process has sent a short
-// URL with that host. But if links existed when the process started, their hosts are unknown, so any host counts.
+// The check is less strict for a cluster that somebody is only trying out: the cluster needs no tokens (guarded is
+// false), it has no trusted proxies, and r arrived over the loopback interface. There, the result is true only if this
+// process has sent a short URL with that host, or if links existed before the process started. The hosts of those
+// earlier links are unknown.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false

@@ -35,9 +35,9 @@ func NewHub(access *access.Checker, metrics *metrics.Set, drain *conns.Drain) *H
 }
 
 const (
-	// maxStreams bounds the open event streams, and maxClientStreams those of one client, so
-	// that no client can occupy all of them. A client may be a whole team, with a stream for each
-	// open page of the UI.
+	// maxStreams limits the open event streams of a node. maxClientStreams limits the streams of one client, so that no
+	// client can use up maxStreams. It is generous because one client may be a whole team, with a stream for each open
+	// page of the web UI.
 	maxStreams       = 64
 	maxClientStreams = 32
 	// MaxSilence is the maximum time between two messages of a stream. It lets the client and

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// Location returns a URL in the form for a header: ASCII only, with the host in Punycode and
-// all other characters percent-encoded, as browsers encode them. Clients disagree about the
-// encoding of a header, so non-ASCII bytes would send many of them to the wrong page.
+// Location encodes a URL for the Location header of a redirect. The result is pure ASCII: the host is in Punycode, and
+// other non-ASCII characters are percent-encoded, as browsers encode them. Clients disagree about the character set of
+// a header, so raw non-ASCII bytes would send many clients to the wrong page.
 func Location(raw string) string {
 	if IsURI(raw) {
 		return raw

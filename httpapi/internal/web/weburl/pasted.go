@@ -42,10 +42,11 @@ func isShaping(r rune) bool {
 // of its slashes. It may also follow the beginning of a host, such as "www.".
 var secondScheme = regexp.MustCompile(`(?i)^([a-z]+://|https?//|https?:/|[^/?#]*https?://)`)
 
-// CheckOneScheme refuses a URL that was pasted behind the beginning of another one, such as
-// https://https://example.com/. It is well-formed, but leads to the host "https".
+// CheckOneScheme refuses a URL that starts with two schemes, such as https://https://example.com/. That happens when
+// somebody pastes a URL into a field that already has "https://". The result is well-formed, but leads to the host
+// "https".
 //
-// It is not a part of ParseTarget, because earlier releases have stored such URLs.
+// This check is not a part of ParseTarget, because links from earlier releases may have such URLs.
 func CheckOneScheme(raw string) error {
 	_, rest, _ := strings.Cut(raw, "://")
 	mayMatch := strings.Contains(rest, "//") || strings.Contains(rest, ":/") // saves time for most URLs

@@ -1,11 +1,11 @@
 // Package weburl parses and encodes URLs and host names as browsers do.
 //
-// Hosts are equal regardless of case, IDNA form, percent escapes, trailing dots and the
-// spelling of IPv6 addresses. "localhost" equals all loopback addresses, and port 80 equals
-// port 443. Numeric hosts in other forms than four decimal numbers (127.1, 0x7f000001) are
-// refused.
+// When it compares hosts, the package ignores case, IDNA form, percent escapes, trailing dots and the spelling of IPv6
+// addresses. It treats "localhost" and all loopback addresses as one host, and ports 80 and 443 as one port. It refuses
+// an IPv4 address that is not written as four decimal numbers, such as 127.1 or 0x7f000001.
 //
-// After [TrimInvisible], URLs are stored byte for byte. Only [Location] encodes them, for a redirect.
+// kgs stores a URL byte for byte, except for what [TrimInvisible] removes. Only [Location] encodes the URL, for a
+// redirect.
 package weburl
 
 import (
