@@ -65,9 +65,9 @@ type capacity struct {
 // newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
 // many such requests may run at once.
 //
-// One client may use only half of the slots, but that client may be a proxy for all users. So it takes two slots
-// per core to let one client use every core. Kinds whose requests may wait for the leader while they hold a slot
-// get four per core. Kinds that need much memory get one per core.
+// The usual number is two slots per core. One client may use only half of the slots, and that client may be a proxy for
+// all users, so it must still be able to use every core. A kind gets four slots per core if its requests may wait for
+// the leader while they hold a slot, and one per core if they need much memory.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
 	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}

@@ -23,13 +23,14 @@ type Config struct {
 	// Service is the node that the Server serves: a *cluster.Node.
 	Service Service
 
-	// Auth requires a token for each request, with the role that the route table asks for. The cluster can require
-	// tokens too (cluster.Node.TokensRequired).
+	// Auth requires a token for each request, with the role that the route needs. The cluster can require tokens too
+	// (cluster.Node.TokensRequired).
 	//
-	// If neither does, a caller on this machine is an admin, and only a stranger needs a token. A stranger is a caller
-	// who may be on another machine, perhaps behind a proxy. A request counts as a stranger's if it does not come from
-	// a loopback address, has a forwarding header, uses HTTP/1.0, or has a Host header with neither a loopback name nor
-	// this server's port.
+	// If neither Auth nor the cluster requires tokens, a caller on this machine is an admin without a token. A caller
+	// who may be on another machine (a "stranger") still needs a token. Any of these signs marks a stranger's request:
+	//   - It does not come from a loopback address.
+	//   - It has a forwarding header, or uses HTTP/1.0, as some proxies do.
+	//   - Its Host header has neither a loopback name nor this server's port.
 	Auth bool
 
 	// Open makes strangers admins too, unless Auth or the cluster requires tokens. Set it if your own
@@ -40,22 +41,22 @@ type Config struct {
 	// they need tokens.
 	SignIn *SignIn
 
-	// BaseURL is the prefix of short URLs: http or https, a host and optionally a path.
-	// Requests work with and without that path. If empty, the scheme and Host header of each
-	// request are used.
+	// BaseURL is the prefix of short URLs, such as https://example.com/go: http or https, a host and optionally a path.
+	// The server accepts requests with and without that path, so a proxy may strip it. If BaseURL is empty, short URLs
+	// use the scheme and the Host header of each request.
 	BaseURL string
 
-	// OwnHosts are additional names ("host" or "host:port") of this service. A link must not point back to this
-	// service, so its target must not be on one of these hosts, on the host in the request's Host header, or below
-	// BaseURL.
+	// OwnHosts are additional names ("host" or "host:port") of this service. kgs uses them to refuse links that would
+	// point back to the service. A link's target must not be on one of these hosts, on the host in the request's Host
+	// header, or below BaseURL.
 	//
-	// There is one exception. If BaseURL or the address of a member has such a host and also a path, as in
-	// https://example.com/go, links may point to the other paths of that host.
+	// The service may share such a host with other pages. If BaseURL or a member's address is https://example.com/go,
+	// for example, links may point to the paths of example.com outside /go.
 	OwnHosts []string
 
-	// TLS makes Serve speak HTTPS, version 1.2 or later; nil: HTTP. Responses have no
-	// Strict-Transport-Security header, because it would apply to the browsers of all visitors
-	// and to all ports of the host.
+	// TLS makes Serve speak HTTPS, with TLS 1.2 or later. If it is nil, Serve speaks plain HTTP. Responses have no
+	// Strict-Transport-Security header, because that header would force HTTPS on every visitor's browser for all ports
+	// of the host.
 	TLS *tls.Config
 
 	// Certificates adds the state of its certificate to each domain in the API; nil: domains
@@ -84,23 +85,23 @@ type Config struct {
 	// forwarded scheme (http or https) from any client.
 	TrustedProxies []netip.Prefix
 
-	// Country returns the ISO 3166-1 code of an address's country in upper case, or "".
-	// Redirects call it concurrently, with the zero Addr if a connection has no IP address.
-	// nil: countries are unknown.
+	// Country returns the country of an IP address as an upper-case ISO 3166-1 code, such as "DE", or "" if the country
+	// is unknown. Redirects call it concurrently, and pass the zero Addr if a connection has no IP address. If Country
+	// is nil, all countries are unknown.
 	Country func(netip.Addr) string
 
-	// CORSOrigins are the origins whose web pages may use the API, such as
-	// "https://app.example.org", or "*" for all. They require Auth: otherwise any page could do
-	// whatever the browser's network position allows.
+	// CORSOrigins are the origins whose web pages may use the API, such as "https://app.example.org", or "*" for all.
+	// Setting them requires Auth. Without tokens, such a page could control any node that the visitor's browser can
+	// reach.
 	CORSOrigins []string
 
 	// WebhookAllow are the networks to which webhooks may send although they are not public.
 	// Events are only sent while Serve runs on the leader.
 	WebhookAllow []netip.Prefix
 
-	// WebhookDial opens the connections of webhooks, for tests without a network. kgs does not
-	// check the addresses that it connects to. nil: TCP, to public addresses and those in
-	// WebhookAllow.
+	// WebhookDial opens the connections to webhook receivers. It is meant for tests without a network, and kgs does not
+	// check which addresses it connects to. If WebhookDial is nil, kgs uses TCP, and connects only to public addresses
+	// and to the addresses in WebhookAllow.
 	WebhookDial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// Tracer creates a span for each request, as a child of the span in the traceparent header;

@@ -84,9 +84,9 @@ func (c Config) corsFaults() (faults []error) {
 // defaultPorts are the ports that browsers leave out of an origin, by scheme.
 var defaultPorts = map[string]string{"http": ":80", "https": ":443"}
 
-// ValidOrigin reports whether origin is "*" or an origin exactly as browsers send it, since any
-// other spelling would never match. Patterns are refused because they would match more than
-// intended.
+// ValidOrigin reports whether origin is a valid CORS origin: "*", or an origin spelled exactly as browsers send it, in
+// lower case and without a default port. Any other spelling would never match a request. Patterns such as
+// "https://*.example.org" are refused, because they would match more than intended.
 func ValidOrigin(origin string) bool {
 	if origin == "*" {
 		return true

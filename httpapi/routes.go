@@ -58,14 +58,15 @@ var (
 	visitedLinkParams = append([]string{"tag", "limit", "cursor", "format"}, rangeParams...)
 )
 
-// route returns a line of the route table. pattern is a method and a path, role is the lowest role
-// that may call the route, and params are the query parameters that it accepts.
-//
-// reach says how the route deals with the domains of links. A closed route refuses a token that is
-// limited to a domain. A neutral route accepts such a token, but the client cannot select a domain.
-// The other routes have the query parameter "domain" for that; see access.Reach.
-//
-// cost is cheap, inHandler, or the slots that each request needs.
+// route returns one entry of the route table. Its parameters are:
+//   - pattern: a method and a path, such as "POST /v1/keys".
+//   - role: the lowest role that may call the route.
+//   - reach: how the route deals with the domains of links (see access.Reach). With "closed", it refuses a token that
+//     is limited to a domain. With "neutral", it accepts such a token, but the client cannot select a domain. With any
+//     other value, the client can select one with the query parameter "domain".
+//   - cost: middleware that limits how many requests run at once. With "cheap" there is no limit, and with "inHandler"
+//     the handler applies a limit itself.
+//   - params: the query parameters that the route accepts.
 func route(pattern string, role pb.Role, reach access.Reach, cost admission.Cost, handler router.Handler, params ...string) router.Route {
 	method, path, _ := strings.Cut(pattern, " ")
 	return router.Route{

@@ -23,9 +23,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 )
 
-// Service is the node that a Server serves: a *cluster.Node, or a struct that embeds one. Its
-// methods may change in any release. To log, measure or refuse requests, wrap the [Server] in
-// middleware.
+// Service is the node behind a Server. Pass a *cluster.Node, or a struct that embeds a *cluster.Node. Do not implement
+// the interface yourself, because its methods may change in any release. To log, measure or refuse requests, wrap the
+// [Server] in middleware.
 type Service interface {
 	backup.Node
 	members.Node

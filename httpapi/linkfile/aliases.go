@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
 
-// Aliases decides which row of a file gets an alias if several rows have it: the first row that is not refused. Two
-// aliases that differ only in case count as different, because only the cluster knows where it ignores case. The zero
-// value remembers all rows. Aliases is safe for concurrent use.
+// Aliases detects rows of a file that ask for the same alias. The alias goes to the first such row that is not refused.
+// Aliases that differ only in case count as different, because only the cluster knows which key spaces ignore case. The
+// zero value remembers all rows. Aliases is safe for concurrent use.
 type Aliases struct {
 	// Window, unless it is 0, bounds the memory: a claim may be forgotten after this many others.
 	Window int

@@ -11,9 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// past is what a row says about the history of its link. If one of these values cannot be parsed, the row is still
-// imported, with a note, because the link works without its history. The exception is the visit count of a link with a
-// visit limit: if that count cannot be parsed, the row is refused.
+// past is what a row says about the history of its link, such as the creation time, the owner and the visits. If one of
+// these values cannot be parsed, the row is still imported, with a note, because the link works without its history.
+// The exception is a link with a visit limit: if its visit count cannot be parsed, the row is refused.
 type past struct {
 	created, updated time.Time
 	owner            string

@@ -39,17 +39,18 @@ type Options struct {
 	// DomainAt returns the name of the domain that the cluster serves at a host. That may be client.DefaultDomain, or
 	// "" if the cluster does not know the host.
 	//
-	// DomainAt must be set if the rows may change existing links. A row is then refused if its short URL belongs to
-	// another link than the one that the row would change.
+	// DomainAt must be set if the import may change existing links. It is used to refuse a row that would change one
+	// link although its short URL names a different link, such as the same key in another domain.
 	DomainAt func(host string) string
 
-	// Restore reads the file as a record of this cluster's own links, such as an export. It needs KeepCodes and
-	// DomainAt, and each row must have a key. A column of domains is then used even without KeepDomains, and
-	// Options.Domain applies only to rows that do not show their domain.
+	// Restore says that the file lists this cluster's own links, as an export does, and that these links are to be
+	// restored. It needs KeepCodes and DomainAt, and each row must have a key. A column of domains is then used even
+	// without KeepDomains, and Options.Domain applies only to rows that do not show their domain.
 	Restore bool
 
-	// Map says what columns mean: it maps the name of a column to one of Fields. Ignore names columns to leave out, so
-	// that their values refuse no row. Both match Column.Name regardless of case.
+	// Map and Ignore tell the reader what columns mean. Map maps the name of a column to one of Fields. Ignore lists
+	// columns to skip entirely, so that their values never cause a row to be refused. Names are compared with
+	// Column.Name regardless of case.
 	//
 	// Naming a column that the file lacks is an error. For a table, Open returns that error. For JSON, the last call of
 	// Next does.
@@ -67,9 +68,11 @@ type Options struct {
 	Workbook xlsx.Limits
 }
 
-// Row is one row of a file. If the row cannot become a link, Fault is the reason. Link is then empty, except perhaps
-// for the domain, the key and the tags, by which a restore selects its rows. A row of the file that has several short
-// codes yields one Row for each code.
+// Row is one link to import, as read from a row of the file. A row of the file that has several short codes yields one
+// Row for each code.
+//
+// If the row cannot become a link, Fault is the reason. Link is then empty, except that it may keep the domain, the key
+// and the tags, because a restore selects its rows by these fields.
 type Row struct {
 	Line   int // the line on which it begins, from 1
 	Link   client.NewLink
@@ -204,12 +207,12 @@ func (f *File) DropsCodes() bool { return f.m.lostCodes }
 var errNoCodes = advise(errors.New("no column is known to have short codes"),
 	codesAdvice, Advice{When: "for new keys", Option: "keep_codes", IsOff: true})
 
-// CheckCodes prevents an import from giving links new keys although Options.KeepCodes asks to keep their short codes.
-// That would happen if the codes are in a column whose name kgs does not recognize. So CheckCodes returns a
-// *ColumnError if the rows read so far have no known column of codes, but have another column that could hold them.
+// CheckCodes returns a *ColumnError if Options.KeepCodes is set, but the file's short codes seem to be in a column
+// whose name kgs does not know. The import would then give the links new keys, and their old short URLs would not work.
 // Call CheckCodes before you create a link.
 //
-// A known column of codes may be empty, because a file that a script writes may have no codes on some days.
+// The sign is that the rows read so far have no known column of codes, but have another column that could hold codes. A
+// known column that is empty causes no error, because a file that a script writes may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m
 	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {

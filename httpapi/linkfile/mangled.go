@@ -8,12 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
-// unmangled returns the short code of a row, and undoes the damage that a spreadsheet may have done to it. shown is the
-// cell with the code, and short is the row's short URL.
+// unmangled returns the short code of a row, and undoes the damage that a spreadsheet may have done to the code. Its
+// arguments are the cell with the code, and the row's short URL.
 //
-// Spreadsheets convert some codes to numbers, dates, truth values or formulas, for example 00123 to 123, but the short
-// URL still contains the original code. If the two differ in any other way, somebody changed the code on purpose, and
-// unmangled returns shown.
+// Spreadsheets convert some codes to numbers, dates, truth values or formulas, for example 00123 to 123. The short URL
+// still contains the original code, so unmangled takes the code from there. If the cell and the short URL differ in any
+// other way, somebody changed the code on purpose, and unmangled returns the cell.
 func unmangled(shown, short string) string {
 	code := short[strings.LastIndexByte(short, '/')+1:] // the base URL may have a path
 	if code != "" &&

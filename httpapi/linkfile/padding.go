@@ -12,13 +12,13 @@ const (
 	notePaddingHost = "a comma or a semicolon directly after the host is removed"
 )
 
-// paddedRows returns a second reader for a table whose lines end with padding, which means extra separators, as in
-// "url,note;;". Like releases up to 0.12.0, this reader treats the padding as a part of the last column, here "note;;".
-// A row's idempotency key must come from this reader. Otherwise a file that such a release has already imported would
-// get a second link for each row.
+// paddedRows returns a second reader for a table whose lines end with extra separators (padding), as in "url,note;;".
+// This reader exists to compute the rows' idempotency keys as releases up to 0.12.0 did. These releases treated the
+// padding as a part of the last column, here "note;;". With other idempotency keys, importing a file again after an
+// upgrade would create a second link for each row.
 //
-// header is the table's header with the padding, and bare is its layout without the padding. The result is nil if the
-// two have different columns, or if the last column has passwords, which must not enter an idempotency key.
+// The arguments are the table's header with the padding, and the table's layout without the padding. The result is nil
+// if they have different columns, or if the last column has passwords, which must not enter an idempotency key.
 func (m *mapping) paddedRows(header *rowfile.Header, bare *layout) *tableRows {
 	padded := m.layoutOf(header)
 	last := len(bare.names) - 1

@@ -122,12 +122,12 @@ func (d *draft) tellsDomain() bool {
 	return d.tells(fieldDomain, fieldDomain) && !d.hasForeignDefault()
 }
 
-// hasForeignDefault reports whether a row that is being restored from another product's export was in that product's
-// default domain. Such a link need not be in this cluster's default domain, so the row does not show the link's domain.
-//
-// There are two signs. Either the row's domain is the host that all customers of the product share, such as bit.ly, and
-// the cluster does not serve that host. Or the row names no domain, although the host of its short URL is a domain that
-// was added to this cluster.
+// hasForeignDefault reports whether the row is being restored from another shortener's export, and its link was in that
+// shortener's default domain. That domain need not correspond to this cluster's default domain, so the row does not
+// tell which domain the link belongs to here. Either of two signs counts:
+//   - The row's domain is the host that all customers of the shortener share, such as bit.ly, and this cluster does not
+//     serve that host.
+//   - The row names no domain, although the host of its short URL is a domain that was added to this cluster.
 func (d *draft) hasForeignDefault() bool {
 	if !d.m.Restore || d.c.product == generic {
 		return false

@@ -8,10 +8,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
-// prefix is what a short URL has before its first slash. One cell does not show whether that word is a host,
-// as in go/wiki, or the start of a short code, as in team/faq. So the word counts as a host only if all short
-// URLs of the file start with it. That rule ignores the cells that clearly have a host, and the cells that
-// cannot be a short code.
+// prefix is the word before the first slash of a short URL, which may or may not be a host. In "go/wiki" that word is a
+// host, but in "team/faq" it is the start of the short code. A single cell does not show which is meant.
+//
+// So such a word counts as a host only if all short URLs of the file start with it. This comparison skips the cells
+// that clearly have a host, such as "https://a.example/x", and remarks such as "to be decided".
 type prefix struct {
 	cell       string
 	host       string // in lower case; "" if the cell has only a code

@@ -48,9 +48,9 @@ var products = []*product{
 		fields: map[string]string{"note": fieldTitle},
 	},
 	{
-		// The web client's export, the importer's CSV (github.com/shlinkio/shlink-importer) and
-		// the table short_urls. Older exports of the web client separate tags with commas, and
-		// contain the short code only as part of the short URL.
+		// These signs match three kinds of files from Shlink: the export of its web client, the CSV file for its
+		// importer (github.com/shlinkio/shlink-importer), and a dump of its database table short_urls. Older exports of
+		// the web client separate tags with commas, and contain the short code only as part of the short URL.
 		name:       "shlink",
 		separators: "|,",
 		forwards:   true,

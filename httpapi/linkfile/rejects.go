@@ -46,9 +46,11 @@ func (r *Rejects) Extension() string {
 	return ".csv"
 }
 
-// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas, as Inert does.
-// People correct the file of rejected rows in a spreadsheet, even if the original was a list or a workbook in
-// which the same cell was plain text. If marked is true, a cell that starts with ' is already escaped.
+// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas. Like Inert, it puts a '
+// before each such cell. If marked is true, a cell that starts with ' counts as already escaped.
+//
+// The escaping is needed even if the cell was harmless text in the original list or workbook, because people open the
+// file of rejected rows in a spreadsheet to correct it.
 func inertRow(record []byte, comma byte, marked bool) []byte {
 	var row []byte
 	for len(record) > 0 {

@@ -61,9 +61,10 @@ var rulesStart = lazy.Regexp(`(?s)^\[?\s*\{`)
 
 var errCountries = errors.New(`want a JSON object like {"DE":"https://example.com/"}`)
 
-// setTarget reads a cell that holds redirect rules, or the target URL for some devices or countries. An unrelated table
-// may also have a column called rules, ios or geo. So if the cell holds something else, setTarget records it as not
-// imported, and draft.judge later decides whether it is harmless.
+// setTarget parses a cell that holds a link's redirect rules, or its target URL for some devices or countries. The
+// column's name suggests that meaning, but an unrelated column may also be called "rules", "ios" or "geo". So if the
+// cell holds something else, setTarget records the cell as not imported. draft.judge later decides whether it is safe
+// to ignore the cell.
 func (d *draft) setTarget(at int, field, cell string) (err error) {
 	var rules []client.Rule
 	switch {

@@ -94,12 +94,12 @@ func (s *codes) isEmpty() bool {
 	return s.key == "" && s.alias == "" && s.code == "" && s.short == "" && len(s.custom) == 0
 }
 
-// isFlagAlias reports whether word, a yes or a no in the column "alias", is a flag rather than the alias itself. In an
-// export of kgs, that column says whether the key is an alias. In other files it holds the alias, which may well be
-// "no".
+// isFlagAlias decides how to read a word such as "true" or "no" in the column "alias". In an export of kgs, that column
+// is a flag that says whether the key is an alias. In other files the column holds the alias itself, which may well be
+// "no". isFlagAlias returns true if the word is the flag.
 //
-// If a row has no key, the file may be an export whose keys were removed. The column then still has only true and
-// false, perhaps translated by a spreadsheet. So in such a row, "ja" and "no" count as aliases.
+// A row without a key may come from an export whose keys were removed. The flag would then still be "true" or "false",
+// perhaps translated by a spreadsheet. So in such a row, other words such as "ja" and "no" count as aliases.
 func (d *draft) isFlagAlias(word string) bool {
 	c := d.c
 	switch {

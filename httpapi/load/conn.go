@@ -81,9 +81,10 @@ type Response struct {
 	Body   []byte
 }
 
-// Dial connects to the first reachable address. addrs are base URLs. token is optional. config
-// is for https addresses; nil: Go's defaults. timeout limits each request; 0: DefaultTimeout.
-// When ctx ends, the connection is closed.
+// Dial connects to the first reachable address in addrs, which are base URLs. The connection is closed when ctx ends.
+//
+// The token may be "". The TLS config is used for https addresses, and nil means Go's defaults. The timeout limits each
+// request, and 0 means DefaultTimeout.
 func Dial(ctx context.Context, addrs []string, token string, config *tls.Config, timeout time.Duration) (*Conn, error) {
 	c := &Conn{
 		token:   token,
