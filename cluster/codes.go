@@ -116,7 +116,7 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *pb.Idemp
 	// do that, because Unicode's tables differ between releases, and nodes could get different results.
 	//
 	// If the code seems misspelled, this node's state may just be outdated: the key space may be new, or may have
-	// grown to longer codes. So catch up with the leader before changing the code.
+	// grown to longer codes. So catch up with the leader before correcting the spelling.
 	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
 	if !ok || code != op.Code {
 		if err := n.CatchUp(ctx, Linearizable); err != nil {

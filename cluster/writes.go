@@ -60,8 +60,8 @@ func WithRequireLeader(ctx context.Context) context.Context {
 	return forward.WithRequireLeader(ctx)
 }
 
-// Remembers reports whether this node has a stored, unexpired answer for an idempotency key, which means that the
-// request with this key is a retry.
+// Remembers reports whether this node has a stored, unexpired answer for an idempotency key, which normally means
+// that the request with this key is a retry.
 //
 // Call Remembers before you refuse a request because of a condition that can change over time. The first attempt
 // may have succeeded before the condition changed, and the retry should then get the stored answer, not a refusal.

@@ -18,11 +18,11 @@ import (
 // This file finds the fork: the point at which a node's log split from its cluster's log, as in a split brain. Such
 // a node reports its leases (batches of keys that a leader reserved), and the cluster burns their keys: it marks
 // them as used for good. The report should leave out the leases from before the fork, which the cluster already
-// knows. Otherwise a caller could no longer return keys of these leases for reuse.
+// knows. Otherwise the cluster would also burn the keys of these leases that callers return for reuse.
 //
-// After a recovery, its log index does not tell where the fork is, because the nodes that it left behind may have
-// been restarted from stale copies. So the node sends the cluster a sample of its leases. If the cluster has one of
-// these leases, the cluster has applied the same log entry, and all earlier entries too.
+// The log index of a recovery does not tell where the fork is, because the nodes that the recovery left behind may
+// have been restarted from stale copies. So the node sends the cluster a sample of its leases. If the cluster has
+// one of these leases, the cluster has applied the same log entry, and all earlier entries too.
 //
 // This test is wrong if both sides write identical leases by chance. That is possible while the replicated clock is
 // ahead of the real time, because all entries then get the same timestamp. For example, a node and its stale copy
@@ -67,7 +67,8 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 //   - The answer was still stored at the fork. Only a direct lease (a lease for a single request) has a stored
 //     answer, which is kept for fsm.IdempotencyKept.
 //   - The log since the fork has a lease command with an idempotency key for the same key space, because each
-//     replay leaves such a command. If a part of that log is unreadable, findReplays assumes that there is one.
+//     replay leaves such a command. If a part of that log is truncated or unreadable, findReplays assumes that
+//     there is one.
 func (s *Stopped) findReplays(past commonPast) func(tier *pb.Keyspace, used *pb.Used) bool {
 	var newest *pb.Used // the fork is no earlier than this lease
 	for _, lease := range past {

@@ -12,8 +12,8 @@ import (
 
 // This file detects a report of issued keys that the cluster cannot use. A report lists keys by their numbers, and
 // a cluster's secret decides which key has which number. If the reporting node had founded a separate cluster, its
-// secret differs, and the numbers stand for other keys. The exception is that one of the two clusters restored a
-// backup of the other.
+// secret differs, and the numbers stand for other keys. The secrets are the same only if one of the two clusters
+// restored a backup of the other.
 //
 // For example, n1 starts with an empty data directory, founds a cluster, creates the key space "orders", and issues
 // keys. The cluster that n1 really belongs to has "orders" too, but numbers the keys differently. So that cluster

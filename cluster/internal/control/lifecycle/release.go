@@ -11,7 +11,7 @@ import (
 
 // This file keeps an empty node from joining or founding a cluster with a peer whose release is too old. The node
 // exits before it asks to join, so the older cluster does not gain a member that could never run. For a node that
-// is a member already, membership.Upgrader makes the same check.
+// is a member already, membership.Upgrader watches for such releases.
 
 // checkRelease returns an error unless a peer that has passed the handshake runs a supported release. It asks
 // for the peer's status if the hello has no command set.

@@ -22,8 +22,8 @@ import (
 // list is older than a list that the node knows to be committed.
 //
 // To correct a follower, the leader writes its own list to the log again, because raft adopts every list that it
-// stores. If the leader finds that its own list is the wrong one, it stops instead, and the next leader corrects
-// that node.
+// stores. If the leader finds that its own list is the wrong one, it must not write that list. It stops instead,
+// and the next leader corrects that node.
 
 // listTick is how often the leader compares the member lists.
 const listTick = 5 * time.Second

@@ -278,8 +278,8 @@ func (m *Mux) DialTimeout() time.Duration {
 // Dial connects to a target (see At) and performs the handshake within timeout. If either side refuses the
 // connection, the error is a *RefusedError; if TLS fails, a *tlsError.
 //
-// If the peer is later removed from the cluster, or replaced by a new node with the same id, the returned
-// connection fails; see bind.go.
+// If a node with another data directory later takes over the peer's node id, writes to the returned connection
+// fail; see bind.go.
 func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
 	changes := m.listChanges.Load() // before the handshake, which may miss a list that arrives meanwhile
 	id, addr := m.resolve(target)

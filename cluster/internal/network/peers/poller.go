@@ -25,7 +25,7 @@ type Config struct {
 
 // Poller asks members for their status. It caches no answers, because even an answer from half a second ago may
 // come from a process that has since been replaced. Callers need current answers to decide whether the cluster can
-// switch to newer commands, or can safely remove a member.
+// switch to a newer command set, or can safely remove a member.
 type Poller struct{ cfg Config }
 
 // NewPoller returns the Poller of a node.

@@ -118,7 +118,7 @@ func newGuardedLog(inner raft.LogStore, cfg Config) *guardedLog {
 func (g *guardedLog) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs stores consecutive entries. They replace all existing entries from the first new index on. If StoreLogs
-// returns ErrStalled, the write continues in the background, so the caller must not modify the entries.
+// returns ErrStalled, the write may continue in the background, so the caller must not modify the entries.
 func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil

@@ -265,9 +265,9 @@ func (p *Plan) Only() *pb.Node {
 // ReplaceMetadata writes a new metadata file for the node's snapshot if the old file is lost, and reports whether
 // it did so. It does nothing if the cluster has other members.
 //
-// Raft cannot start if its newest snapshot ends before its log begins. For example, the log begins at entry 401,
-// and the metadata of the snapshot at 500 is lost, so raft misses the entries 1 to 400. If the state has applied
-// these entries, no data is missing, and new metadata at the state's index is enough.
+// Raft cannot start if entries are missing between its newest snapshot and its log. For example, the log begins at
+// entry 401, and the metadata of the snapshot at 500 is lost, so raft misses the entries 1 to 400. If the state has
+// applied these entries, no data is missing, and new metadata at the state's index is enough.
 func ReplaceMetadata(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
