@@ -30,9 +30,9 @@ type Checkpoint struct {
 //
 // The flush behaves like any other: it waits if the disk is full, and stops the store if it fails.
 //
-// If a later step or Checkpoint.WriteTo fails, the store keeps running, but assumes that its files are damaged:
-// [DB.Damage] returns the error from then on. A View may still be able to read all rows. A mere lack of disk
-// space, file descriptors or memory does not count as damage.
+// If a later step fails, or Checkpoint.WriteTo cannot read a file, the store keeps running, but assumes that its
+// files are damaged: [DB.Damage] returns the error from then on. A View may still be able to read all rows. A mere
+// lack of disk space, file descriptors or memory does not count as damage.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {

@@ -178,8 +178,8 @@ func (d *Draft) detach() (s *state) {
 }
 
 // Switch replaces the whole state with the Draft d, as the effect of the log entry with the given index and term.
-// Like EndEntry, it ends that entry. Unlike Replace, it finds the new rows already written, and only has to flush
-// the writes since the last Draft.Settle.
+// Like EndEntry, it ends that entry. Switch is faster than Replace, because the new rows are already written: it
+// only has to flush the writes since the last Draft.Settle.
 //
 // The hash by which replicas compare their states (Applied.Chain) covers the Draft's final rows, regardless of the
 // order in which they were written.

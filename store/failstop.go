@@ -7,10 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// failStopFS wraps the file system of one Pebble instance, and blocks all writes after the first disk failure. The
-// next Open then finds the state as it was after some earlier commit. Without failStopFS, Pebble would retry, and
-// could append to its manifest (the list of its files) although the last sync failed. The manifest could then list
-// files that are lost.
+// failStopFS wraps the file system of one Pebble instance. After the first failure, it lets no more writes reach
+// the disk, so the next Open finds the state as it was after some earlier commit. Without failStopFS, Pebble would
+// retry, and could append to its manifest (the list of its files) although the last sync failed. The manifest could
+// then list files that are lost.
 //
 // A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync is never
 // retried, because the kernel may have dropped the unsynced data when it reported the error.

@@ -117,8 +117,8 @@ func (quiet) Errorf(string, ...any) {}
 // newCache returns the block cache, which the current state shares with any state that a restore builds.
 //
 // Pebble subtracts the memory of its memtables from the cache's capacity (Cache.Reserve). One memtable always
-// exists, so newCache adds that memtable's size, up to 16 MiB, to CacheBytes. Further memtables, such as those
-// that wait to be flushed, reduce the room for cached blocks.
+// exists, so newCache adds that memtable's size, up to 16 MiB, to CacheBytes. The rest of a larger memtable, and
+// the memtables that wait to be flushed, reduce the room for cached blocks.
 func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }

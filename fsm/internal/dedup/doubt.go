@@ -13,12 +13,13 @@ import (
 type IsSmall func(keyspace string) bool
 
 // InDoubt reports whether the keys in a stored answer may have been issued to a second caller. index is the log
-// index of the answer. The result matters only for small key spaces (see disaster.IsSmall).
+// index of the answer. The result matters only for key spaces that began small (see [IsSmall]).
 //
 // An answer is in doubt if it was stored before either of these events:
 //
 //   - The latest recovery or restore that may have lost log entries.
-//   - A report, after a split brain, that both sides issued the same keys (ClusterState.OverlapReportedAt).
+//   - A report from the losing side of a split brain that it has excluded a key that this side has used
+//     (ClusterState.OverlapReportedAt). An admin may have excluded the key there because a caller has it.
 //
 // For example, node n1 stores an answer with keys for Ann, who never receives it. Node n3 lacks that log entry.
 // The cluster is recovered from n3, and gives the same keys to Bob. Then n3 is lost, and the cluster is recovered

@@ -34,8 +34,9 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn ensures that no key below a limit is issued after the restore. It handles one tier (a key space's keys of
-// one length), and the limit is the HighWaterMark that the restore has planned for the tier.
+// burn marks all keys below a limit as used, so that they are not issued after the restore (spare.go has the
+// exceptions). It handles one tier (a key space's keys of one length), and the limit is the HighWaterMark that the
+// restore has planned for the tier.
 //
 // The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For
 // example, if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows
@@ -85,9 +86,9 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore replaces this cluster's key spaces with the backup's, the row's positions would mean
-	// different keys afterwards, so skip the row. No issued key is forgotten: if the cluster has issued one, such
-	// a restore is refused anyway.
+	// If the restore replaces this cluster's key spaces with the backup's, the row's positions would mean different
+	// keys afterwards, so skip the row. No issued key is forgotten: either the row is a sealed lease (none of its
+	// keys was issued), or the restore will be refused.
 	//
 	// Older releases could restore without a job (no BeginRestore), and merged the row. When a node replays such a
 	// restore, it must do the same, or its state hash would differ.

@@ -176,10 +176,10 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The report's high-water mark promises the admin that no key below it will be issued. After merging a backup
-	// of a lost cluster (see related.go), the admin compares the mark with the position that the lost cluster
-	// reached. But the restore may leave some positions below the real mark free (s.spared). To keep the promise,
-	// report the first of these positions instead.
+	// After merging a backup of a lost cluster (see related.go), the admin compares the reported high-water mark
+	// with the position that the lost cluster reached. So no key below the reported mark may be issued from now on.
+	// But the restore may leave some positions below the real mark free (s.spared). In that case, report the first
+	// of these positions instead. Do the same for a suspended key space that keeps free positions (s.keeps).
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

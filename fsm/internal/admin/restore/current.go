@@ -72,8 +72,8 @@ func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= versio
 // cluster, so true means that the cluster has lost log entries.
 //
 // The log keeps growing during a restore, which can hide the loss. For example, the backup was taken at index
-// 1,000, the log ends at 990, and uploading the backup adds 50 entries. So isBehind also compares the backup with
-// the log as it was when the restore job began.
+// 1,000, the log ends at 990, and uploading the backup adds 50 entries. Clients' requests raise NextLease in the
+// same way. So isBehind also compares the backup with the log as it was when the restore job began.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if c.job.GetNextLease() != 0 && (h.Index >= c.job.Index || h.NextLease > c.job.NextLease) {
 		return true

@@ -62,7 +62,7 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 }
 
 // continueTier handles a key space that has grown to longer keys in the backup, but not in this cluster. row is
-// the backup's row for the longer keys, and previous is this cluster's row for the length before.
+// the backup's row for the longer keys, and previous is the row that the restore has planned for the length before.
 //
 // continueTier updates row as if the key space had grown here. row gets the settings of previous. It also skips
 // the first previous.NextBurned positions, whose keys may have been issued by log entries that were lost.
@@ -115,12 +115,12 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// A restore gives up some keys beyond the last key that is known to be generated, as a safety margin. marginBase
-// returns the row from whose HighWaterMark that margin is counted. Normally, that is row itself.
+// marginBase returns the row from whose HighWaterMark the safety margin is counted. The margin consists of the keys
+// that a restore gives up beyond the last key that is known to be generated. Normally, the result is row itself.
 //
-// For a backup of another cluster with the same key spaces (a related backup), it is the backup's row. The margin
-// then only has to cover the keys that the other cluster issued after the backup, because this cluster's own keys
-// are in its log. So if an admin restores several related backups, their margins overlap instead of adding up.
+// For a related backup (see the top of this file), the result is the backup's row. The margin then only has to
+// cover the keys that the backup's cluster issued after the backup, because this cluster's own keys are in its log.
+// So if an admin restores several related backups, their margins overlap instead of adding up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row

@@ -19,8 +19,8 @@ import (
 //     job (with BeginRestore), these keys are spared, because the log shows that nobody ever received them.
 //   - If the backup is from another cluster with the same key spaces (see related.go), that cluster may have
 //     issued the skipped keys. Only the skipped keys above the safety margin are then spared.
-//   - A restore may suspend a small key space until an admin confirms it. If burning would nearly use up that key
-//     space, some of its unused keys are spared (see disaster.Cap).
+//   - A restore may suspend a small key space, which then issues no keys until an admin resumes it. If burning
+//     would nearly use up that key space, some of its unused keys are spared (see disaster.Cap).
 //
 // The restore first burns the spared keys like all others. The log entry that completes the restore frees them
 // again.
@@ -29,9 +29,9 @@ import (
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// Each new leader skips some keys, and the log shows that nobody received them. maySpare reports whether these
-// keys may stay free after the restore. own and backed are the cluster's and the backup's row for one key space
-// and key length.
+// maySpare reports whether the keys that new leaders skipped may stay free after the restore. Normally they may,
+// because the log shows that nobody received them. own and backed are the cluster's and the backup's row for one
+// key space and key length.
 //
 // The answer is no if there is a sign that keys were issued outside this log. For example, the backup is newer
 // than the log, or the admin has asked to give up all keys below a position (a floor).

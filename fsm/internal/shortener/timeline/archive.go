@@ -112,8 +112,8 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 	return append(binary.AppendUvarint(make(Head, 0, 5+len(recent)), uint64(from)), recent...), applied
 }
 
-// When the recent part of a timeline grows too large, its older days move to the archive. firstToKeep returns the
-// first day that does not move. Normally, that is today.
+// firstToKeep returns the first day that stays in a Head (the recent part of a timeline) that has grown too large.
+// Earlier days move to the archive. Normally, the result is today.
 //
 // A wrong clock may have recorded visits on future days. These days normally stay too: if a future day were
 // archived, every visit until that day would have to rewrite the archive's large rows. But if there are more than

@@ -37,7 +37,8 @@ func (r Room) Trim(counts []uint64) {
 //
 // A count can become negative when a link's visits are subtracted from the sum of many links. For example, the
 // link has 5 visits from a referrer, but earlier trimming has left only 2 of them in the sum. The result is then 0
-// rather than -3, because trimming has already removed the other 3.
+// rather than -3. That is correct, because trimming only ever lowers a count: the other 3 were already among the
+// visits without a name, which are not stored.
 func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
 		changed = changed || !cells.fit(room.Names)

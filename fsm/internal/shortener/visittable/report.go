@@ -33,16 +33,16 @@ type Range struct {
 
 // Report has the visits in a Range.
 //
-// Before command set 11, kgs recorded only the day or hour (in UTC) of a visit, and not whether it came from a
-// bot. If such a day or hour overlaps two of the report's periods, its visits count in the period that contains at
-// least half of it.
+// Before command set 11, kgs recorded only the day or hour (in UTC) of a visit, and counted bots only as an
+// all-time total. The visits of such a day or hour count in the period that contains at least half of that day or
+// hour. If no period does, they count in none.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count
-	// Approximate is the number of visits that may be counted wrongly. Before command set 11, kgs recorded only
-	// the day or hour of a visit, so such a visit may belong to a neighboring period, or lie on the other side of
-	// the range's start or end. Nor did kgs record which visits came from bots. So with Range.WithoutBots,
-	// Approximate also includes the old visits that may be from bots.
+	// Approximate is the number of visits that may be counted wrongly. Before command set 11, kgs recorded only the
+	// day or hour of a visit, so such a visit may belong to another period, or lie on the other side of the range's
+	// start or end. Nor did kgs record which visits came from bots. So with Range.WithoutBots, Approximate also
+	// includes the old visits that may be from bots.
 	Approximate uint64
 	Details     Details
 }
