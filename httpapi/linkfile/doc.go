@@ -3,30 +3,33 @@
 //
 // Programs should not import this package: its names may change in any release.
 //
-// Package rowfile turns the file into rows of named cells. A column's name, or Options.Map, says what the
-// column means. If no name identifies the column of target URLs, that column is the only one that contains
-// URLs. In JSON, each object with a URL is a row. In a text that is not a table, each line is a URL. Open
-// determines the format from the first 1,000 lines. If the format is ambiguous, Open refuses the file, and
+// # From a file to links
+//
+// [Open] determines the format from the first 1,000 lines. If the format is ambiguous, Open refuses the file. Its error
 // names the line, the cause and the option that helps.
 //
-// No value is dropped silently. Either the value is imported, or it is harmless and its column is reported
-// once as ignored, or its row is refused. Tables and JSON objects go through the same steps:
+// Package rowfile then turns the file into rows of named cells. In JSON, each object with a URL is a row. In a text
+// that is not a table, each line is a URL. Rows of tables and of JSON go through the same steps:
 //
-//  1. Fields, and the list products for the exports of other shorteners, map the names of columns to the
-//     fields of a link.
-//  2. A draft, which is a row that is being converted, reads the cells of these columns.
-//  3. draft.judge checks all other cells. It looks for a second target URL, and for the names in the list
-//     risks, which are columns that it would be dangerous to ignore.
+//  1. The name of each column says which field of a link the column holds. [Fields] has the general names, and
+//     products.go has those of other shorteners. The caller can assign columns itself with Options.Map. If no name
+//     identifies the column of target URLs, the package takes the only column that contains URLs.
+//  2. The cells of these columns are read into a draft of the link (draft.go).
+//  3. All other cells are checked (judge.go), because some would be dangerous to ignore: a second target URL, for
+//     example, or an expiry date. risks.go lists the names of such columns.
 //
-// The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets
-// from evaluating the cells of an export.
+// So no value is dropped silently. A value is imported, or it is harmless and its column is reported once as ignored,
+// or its row is refused.
 //
-// A File needs bounded memory for any number of rows, and the size of a row is limited. The
-// package prints nothing and does not use the network.
+// The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets from evaluating the
+// cells of an export as formulas. A [File] needs bounded memory for any number of rows, and the size of a row is
+// limited. The package prints nothing and does not use the network.
 //
 // # Products and columns
 //
-// The export of each product needs a column with the target, and has its short codes in these columns:
+// A product is a link shortener whose files the package knows. A short code is the part of a short URL after the host,
+// which becomes the key of the link in kgs. Each file must have a column with the target URL. These are the columns of
+// each product:
 //
 //	product     target                       short code
 //	kgs         url                          key, alias
@@ -41,82 +44,109 @@
 //	TinyURL     Long URL, url                Alias
 //	YOURLS      url                          keyword, which is required too
 //
-// In a JSON object such as {"jobs": "https://…"}, the name of each member is a short code, and its value is a
-// URL or an object with the member url. In a plain list, a URL must begin with http:// or https://.
+// The package also reads these kinds of files:
 //
-// These rules recognize products and columns:
+//   - A JSON object such as {"jobs": "https://…"}. The name of each member is a short code. Its value is a URL, or an
+//     object with the member "url".
+//   - A plain list of URLs. Each URL must begin with http:// or https://.
+//   - A table of redirect rules with the columns "source", "target" and "code". Here "source" is the short code, and
+//     "code" is the HTTP status of the redirect.
 //
-//   - A file is from Shlink if it has Shlink's spelling (longUrl, original_url), or the five columns of
-//     Shlink's importer. It is from YOURLS if it has the columns keyword and url, either in lower case or
-//     beside a column timestamp or ip. The list products has all such signs.
-//   - In the search for the column of targets, columns of short URLs, pictures and notes do not count. For
-//     JSON in a pipe, only the first 1,000 rows can show a column of short codes.
-//   - In a list of redirect rules with the columns source, target and code, source is the short code, and
-//     code is the status of the redirect.
+// The package recognizes a product by the names of the columns; products.go has all the rules. For example:
+//
+//   - A file is from Shlink if it uses Shlink's exact spelling (longUrl, original_url), or has the five columns of
+//     Shlink's importer.
+//   - A file is from YOURLS if it has the columns "keyword" and "url" in lower case. Other spellings count only beside
+//     a column "timestamp" or "ip", because people also type these names in tables of their own.
+//
+// When the package searches for the column of target URLs, it skips columns of short URLs, pictures and notes. When it
+// searches for the column of short codes in JSON from a pipe, it sees only the first 1,000 rows.
 //
 // # Skipped columns that restrict a link
 //
-// A skipped column stops its row only if its value restricts the link:
+// The name of a column that is not imported may suggest a restriction, which the new link would lack. The row is
+// refused only if its value really restricts the link:
 //
-//	the column names   refuses the row           is harmless
+//	column suggests    row is refused            value is harmless
 //	an expiry          ttl: 3600                 an empty cell, NULL, ttl: 0, End date: never
 //	a visit limit      clicks_left: 0            an empty cell, NULL
 //	a password         pin: 1234                 an empty cell, NULL
 //	a start            a date in the future      a date in the past
 //	a disabled link    status: expired           Status: Done, deleted: false
-//	a short domain     domain_id: 2              the same, with a short URL or if domains are not kept
-//	a UTM parameter    Campaign Medium: print    the same, if the URL has that value
+//	a short domain     domain_id: 2              domain_id: 2, if the row has a short URL or domains are not kept
+//	a UTM parameter    Campaign Medium: print    Campaign Medium: print, if the URL already has that value
 //
-// A link is created paused if its status is paused, disabled or inactive, or if it is in a JSON list such as
-// "disabled", or in a group with "active": false.
+// "Domains are kept" means that the imported links keep their domains, as with Options.KeepDomains.
+//
+// Some disabled links are not refused, but created paused. That applies if the link's status is "paused", "disabled" or
+// "inactive". In JSON, it also applies to the links in a list with a name such as "disabled", and to the links inside
+// an object with "active": false.
 //
 // # Other refused rows
 //
-//   - Rows without a URL, and rows of JSON or of a product's export that have two targets.
-//   - Links in a JSON list such as "deleted" or "archived", because their short codes may belong to other links
-//     by now.
-//   - If domains are kept: links whose domain is named only by the JSON object around them. The user must set
-//     --domain for these links.
-//   - Rows with the error of a formula, such as #N/A, in a cell that the link needs.
-//   - A row that repeats the alias of an imported row with other values. But an expired link leaves its alias
-//     to a current link among the next 10,000 rows.
+//   - A row without a URL.
+//   - A row of JSON or of a product's export that has two target URLs.
+//   - A link in a JSON list with a name such as "deleted" or "archived". Its short code may belong to another link by
+//     now.
+//   - A link whose domain is named only by the JSON object around it, if domains are kept. The user must name the
+//     domain with --domain.
+//   - A row with a spreadsheet's error, such as #N/A, in a cell that the link needs.
+//   - A row that has the same alias as an imported row, but other values. There is one exception: if the earlier link
+//     has expired, and a current link with that alias follows within 10,000 rows, the current link gets the alias.
 //
 // # Workbooks
 //
+// These rules apply to .xlsx files:
+//
 //   - A cell that is merged across rows gives its value to each of these rows.
-//   - If a cell in the column of URLs has a hyperlink or a HYPERLINK formula, the target is the cell's text if
-//     that is a whole URL, and otherwise the hyperlink. The row is refused if the hyperlink may be cut off at
-//     255 characters, or if the formula is too complex.
-//   - A date is read as UTC, however it is shown. The row is refused if a short code has become a date or a
-//     rounded number.
-//   - A formula counts as its saved result. The row is refused if there is none.
+//   - A cell in the column of target URLs may have a hyperlink or a HYPERLINK formula. If the cell's text is a whole
+//     URL, that text is the target. Otherwise the hyperlink is the target.
+//   - The row is refused if that hyperlink has exactly 255 characters, because a spreadsheet may have cut it off there.
+//     It is also refused if the HYPERLINK formula is too complex to read.
+//   - A date is read as UTC, whatever its display format.
+//   - The row is refused if the spreadsheet has turned its short code into a date or a rounded number.
+//   - A formula counts as the result that was saved with it. The row is refused if there is no saved result.
 //
 // # Repairs
 //
-//   - In a table, the cell of the URL is the target, even if its path ends with punctuation. Punctuation in
-//     the host, as in "https://example.com)", refuses the row.
-//   - In a plain list, the package removes bullets, quotes, brackets and a final comma or semicolon. If the
-//     caller names the format "urls", each line stays as it is.
-//   - If the header ends with extra separators, as in "alias,url;;", the package removes them from the end of
-//     each row. It also removes a comma or semicolon from a URL that ends with its host.
-//   - A short URL such as "-", "nan" or "TBD" counts as empty. But "na", "none", "tba", "tbd" and "todo"
-//     count as short codes if they are in lower case. If the caller maps the column to the field code, every
-//     such word is a short code.
-//   - Spreadsheets change short codes such as 00123, 1e5 or DEC1. If the file still has the short URLs, the
-//     package reads the short codes from those URLs.
-//   - "go/wiki" is a short URL with the host "go" if no other cell looks like a short code, or if domains are
-//     kept.
-//   - In a table, spaces around a password are removed. The values true, no, 0 and NULL only say whether the
-//     link has a password. A password is ignored if has_password is empty or false, and the file has no
-//     column password_hash.
-//   - Rules that are not JSON are ignored, with a note.
+// Target URLs:
+//
+//   - In a table, punctuation at the end of a URL's path is kept. But a row is refused if its URL has punctuation in
+//     the host, as in "https://example.com)".
+//   - In a plain list, the package removes bullets, quotes, brackets and a final comma or semicolon. If the caller
+//     names the format "urls", each line stays as it is.
+//   - If a table's header ends with extra separators, as in "alias,url;;", the package removes them from the end of
+//     each row. It also removes a comma or semicolon directly after a host, as in "https://example.com;".
+//
+// Short codes:
+//
+//   - A placeholder such as "-", "nan" or "TBD" in a column of short URLs counts as an empty cell. But "na", "none",
+//     "tba", "tbd" and "todo" in lower case count as short codes, because people do choose them. If the caller maps the
+//     column to the field "code", every such word is a short code.
+//   - Spreadsheets convert short codes such as 00123, 1e5 or DEC1 to numbers or dates. If the file also has the short
+//     URLs, the package takes the original codes from those URLs.
+//   - In "go/wiki", the word "go" may be a host or the start of a short code. It counts as a host if domains are kept,
+//     or if no other row has a short code without "go/" (see prefixes.go).
+//
+// Passwords and redirect rules:
+//
+//   - In a table, spaces around a password are removed.
+//   - The values true, no, 0 and NULL are not passwords. They only say whether the link has a password.
+//   - A row's password is ignored if its column has_password is empty or false. That does not apply if the file has a
+//     column password_hash: such a file may be an export of kgs to which somebody has added passwords.
+//   - A cell of redirect rules that is not JSON is ignored, with a note.
 //
 // # Repeated rows
 //
-// A row without a key of its own is recognized by its cells and the names of their columns, including the
-// columns that are not imported. Passwords in plain text, visit counts and updated_at play no part. So a row
-// with another visit limit or other rules gets a new link.
+// Importing a file twice must not create its links twice. So each row without a short code gets an idempotency key (see
+// [RowKeys]). That key is derived from the row's cells and the names of their columns, including the columns that are
+// not imported. A row with another visit limit or other rules therefore gets a new link. The key does not depend on the
+// text of a plain password, on visit counts or on updated_at.
 //
-// The cluster refuses a repeated row if the earlier import created its link with another password, owner,
-// visit count, remaining visit limit or updated_at, or with other punctuation at the end of the URL.
+// A repeated row can thus have the same idempotency key as before, but ask for a different link. The cluster refuses
+// such a row. That happens if one of these differs from the earlier import:
+//
+//   - the password, the owner, the visit count, the remaining visit limit or updated_at;
+//   - the punctuation at the end of the URL;
+//   - the tags or the creation date, if an earlier release read their cells differently.
 package linkfile
