@@ -198,8 +198,8 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver looks up the members whose host names did not resolve once more, and marks a member as stopped if its
-// name still does not resolve. Kubernetes and Compose drop the name of a stopped container.
+// trustResolver repeats the lookup for each member whose host name did not resolve. If the name still does not resolve,
+// it marks the member as stopped, because Kubernetes and Compose drop the name of a stopped container.
 //
 // A DNS resolver that is down, or belongs to another network, would not know running members either. So trustResolver
 // first tests the resolver, and returns an error if the resolver cannot find knownHost (--known-host).

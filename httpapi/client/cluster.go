@@ -117,8 +117,8 @@ func (c *Client) Join(ctx context.Context, node NewNode) error {
 // Remove removes a node from the cluster. With force, it does so even if no healthy majority remains. Writes then wait
 // until a majority is healthy again.
 //
-// Remove may fail with CodeNodeNotFound although it removed the node. That happens if the response to its first attempt
-// was lost, and it retried.
+// Remove may fail with CodeNodeNotFound although it removed the node. That happens if an attempt succeeded but its
+// response was lost, so that Remove tried again.
 func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 	remove := idempotentCall(http.MethodDelete, "/v1/cluster/nodes/"+url.PathEscape(id))
 	remove.hold = removeTimeout

@@ -12,17 +12,19 @@ import (
 //   - The first four attempts of a call send "Prefer: require-leader". A node that is cut off from the leader then
 //     refuses at once, and closes the connection. Later attempts let the node wait for a leader, provided that the call
 //     has tried each address, and that the wait ends a second before the call's deadline.
-//   - If the Client has only one address, the first four attempts ignore the Retry-After of a busy node, because the
-//     next attempt may reach another node.
+//   - If the Client has only one address, a call makes its first four attempts without waiting for the Retry-After of a
+//     busy node, because the next attempt may reach another node.
 //   - New connections prefer the IP addresses that have not failed. If connecting takes over 250 ms, the Client also
-//     dials the next IP address, or the same IP address again if there is no other.
+//     dials the next IP address. If the Client has only one address, with one IP address, it dials that one again.
 //   - If the Client has only one address, it may hedge early, as described below.
 //
 // A hedge is a second attempt that starts while the first is still unanswered (see hedge.go). If a hedge succeeds at
 // once, one node behind the address probably hangs. So for the next 30 s, a call hedges after only 200 ms, up to four
-// times. Slow responses turn that off. Long calls get no early hedge, because it would repeat their work. A needless
-// hedge of a request for several keys would waste keys, so such a request waits longer: for the hedge delay that a
-// Client with four addresses would use.
+// times. Slow responses turn that off. There are two exceptions:
+//   - A call that may take long even at a healthy node, such as a batch, gets no early hedge. The hedge would repeat
+//     its work.
+//   - A request for several keys waits for the hedge delay that a Client with four addresses would use, because a
+//     needless hedge would waste its keys.
 //
 // If Config.HTTPClient has its own transport, that transport does the dials and handshakes in its own way.
 
@@ -49,7 +51,7 @@ func (t *attempt) avoidNode(err error) {
 	}
 
 	// If the node answered that it cannot serve requests, the client's other connections may lead to the same node.
-	// Replace them only if both of these hold:
+	// Assume that only if both of these hold:
 	//   - The server closed this connection after the refusal, as a node does. A connection that stays open leads to a
 	//     proxy, which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection itself.)
 	//   - This connection had been used before. A refusal on a new connection says nothing about the older connections,

@@ -1,8 +1,8 @@
 // Package device finds the operating system in a User-Agent header. Redirect rules and visit statistics both use this
 // package, so they classify a visitor in the same way.
 //
-// The package looks for single words instead of parsing the header, because apps follow no common format: "(iPhone; CPU
-// iPhone OS 18_1", "iPhone14,2", "iOS/18.1" and "com.example.ios" all name the same system.
+// The package looks for single words instead of parsing the header, because apps follow no common format. For example,
+// "(iPhone; CPU iPhone OS 18_1", "iPhone14,2", "iOS/18.1" and "com.example.ios" all name the same system.
 package device
 
 import "strings"

@@ -7,9 +7,10 @@ import (
 	"unicode/utf8"
 )
 
-// Location encodes a URL for the Location header of a redirect. The result is pure ASCII: the host is in Punycode, and
-// other non-ASCII characters are percent-encoded, as browsers encode them. Clients disagree about the character set of
-// a header, so raw non-ASCII bytes would send many clients to the wrong page.
+// Location encodes a URL for the Location header of a redirect, as browsers encode it. The result is pure ASCII: the
+// host is in Punycode, and other non-ASCII characters are percent-encoded. So are a few ASCII characters, such as "<"
+// (see notInURI). Clients disagree about the character set of a header, so raw non-ASCII bytes would send many clients
+// to the wrong page.
 func Location(raw string) string {
 	if IsURI(raw) {
 		return raw

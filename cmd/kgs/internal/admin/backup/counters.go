@@ -55,9 +55,9 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 // costs holds estimates of the burned and the remaining keys in each key space. ReplaceEstimates overwrites the
 // estimates with the actual counts, and reports whether it did so.
 //
-// The two maps hold the key counts from before and after the recovery. Sometimes the stopped node cannot compute the
-// recovery's effect, because only a running node can apply the preceding log entries. The maps are then equal, and the
-// estimates stay.
+// The parameters before and after hold the key counts from before and after the recovery. Sometimes the stopped node
+// cannot compute the recovery's effect, because only a running node can apply the preceding log entries. The counts are
+// then equal, and the estimates stay.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

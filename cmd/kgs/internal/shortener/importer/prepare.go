@@ -39,13 +39,13 @@ func parseMap(values []string) (map[string]string, error) {
 	return pairs, nil
 }
 
-// askCluster fills in the import options that depend on the cluster: the current time, and whether the user's token may
-// import a link's history, such as its creation time and its author. askCluster fails only if no address leads to a
-// node.
+// askCluster fills in the import options that depend on the cluster. One is the cluster's time, which new links get.
+// The others say whether the user's token may import a link's history, such as its creation time and its author.
+// askCluster fails only if no address leads to a node.
 //
-// If a node is reachable but gives no answer, askCluster assumes that histories are allowed, because that mistake is
-// easier to repair. A refused row can simply be imported again. But a link that was created without its history
-// occupies its alias, so a second import could not create the link again.
+// If the cluster does not answer in time, askCluster assumes that histories are allowed, because that mistake is easier
+// to repair. A refused row can simply be imported again. But a link that was created without its history occupies its
+// alias, so a second import could not create the link again.
 func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
