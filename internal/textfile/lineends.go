@@ -5,28 +5,27 @@ import (
 	"io"
 )
 
-// EndsLinesWithCR reports whether a text ends its lines with \r alone, as "CSV (Macintosh)" does. Such a text has
-// a \n only in a quoted cell, or at its very end, where editors add one.
+// EndsLinesWithCR reports whether a text ends its lines with \r alone, as "CSV (Macintosh)" does. The
+// first line end outside quotes decides, because a quoted cell may have line breaks of another kind.
 //
-// The first line end cannot decide. For example, awk adds a column to a Windows file as "url\r,password\n". If that
-// \r ended a line, each link would lose its password.
+// A \r in front of a separator counts only if no \n ends a line. For example, awk adds a column to a Windows file as
+// "url\r,password\n". If that \r ended a line, each link would lose its password.
 func EndsLinesWithCR(start []byte) bool {
-	if bytes.IndexByte(start, '\n') < 0 {
-		return bytes.IndexByte(start, '\r') >= 0
-	}
-
-	isQuoted, hasCR := false, false
-	for _, b := range bytes.TrimRight(start, "\r\n") {
+	isQuoted, sawCR := false, false
+	for i, b := range start {
 		switch {
 		case b == '"':
 			isQuoted = !isQuoted
-		case b == '\n' && !isQuoted:
+		case isQuoted:
+		case b == '\n':
 			return false
-		case b == '\r' && !isQuoted:
-			hasCR = true
+		case b == '\r' && i+1 < len(start) && !bytes.ContainsAny(start[i+1:i+2], "\r\n,;|\t"):
+			return true
+		case b == '\r':
+			sawCR = true
 		}
 	}
-	return hasCR
+	return sawCR || bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0
 }
 
 // WithLF returns the text of r with \n in the place of each \r\n and each other \r.

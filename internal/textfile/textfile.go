@@ -8,7 +8,6 @@ package textfile
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -50,10 +49,10 @@ func (r *reader) Read(p []byte) (int, error) {
 		err = encoding.ErrInvalidUTF8
 	}
 	r.feeds += bytes.Count(p[:n], []byte("\n"))
-	r.returns += bytes.Count(p[:n], []byte("\r"))
+	r.returns += bytes.Count(p[:n], []byte("\r")) - bytes.Count(p[:n], []byte("\r\r\n")) // Python's csv on Windows
 
 	if err == encoding.ErrInvalidUTF8 {
-		r.notValid = fmt.Errorf("line %d %w", cmp.Or(r.feeds, r.returns)+1, ErrEncoding)
+		r.notValid = fmt.Errorf("line %d %w", max(r.feeds, r.returns)+1, ErrEncoding)
 		return n, r.notValid
 	}
 	return n, err

@@ -31,6 +31,8 @@ func TestDecode(t *testing.T) {
 	for saved, want := range map[string]string{
 		"\ufeffa\r\n\ufeffb\r\n": "a\nb\n",
 		"a\r,b\nc\r,d\n":         "a\r,b\nc\r,d\n",
+		"a\rb\nc\n":              "a\nb\nc\n",
+		"a,b\r,\"c\nd\"\r":       "a,b\n,\"c\nd\"\n",
 		"a\rb\rc\n":              "a\nb\nc\n",
 		"a\r\r\nb\rc\n":          "a\nb\rc\n",
 		"\"a\nb\"\rc\r":          "\"a\nb\"\nc\n",
@@ -46,6 +48,7 @@ func TestOtherEncodingsAreRefused(t *testing.T) {
 		"a\ncaf\xe9\n":                  "line 2 ",
 		"\ufeffa\r\ncaf\xe9":            "line 2 ",
 		"a\r\r\nb\r\r\ncaf\xe9":         "line 3 ",
+		"a\r\"b\nc\"\rd\rcaf\xe9":       "line 4 ",
 		"a\rb\rcaf\xe9\r":               "line 3 ",
 		"a\x00\n\x00":                   "line 1 ", // UTF-16 without a mark
 		"\xff\xfe\x00\x00a\x00\x00\x00": "line 1 ", // UTF-32
