@@ -43,6 +43,7 @@ func TestCostsSayWhatEndsOrGrows(t *testing.T) {
 		tt.want.Suspended = true
 		tt.want.CountFrom = 1_000_000 - tt.left
 		tt.want.HasLinks = true
+		tt.want.KeyLength = 6
 		floors := Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tt.floor}}}
 		w := nearlyUsedUp(t, tt.grows, tt.left)
 		check.Equal(t, floors.Costs(check.Must(w.m.Keyspaces()), true)[0], tt.want)
@@ -63,8 +64,8 @@ func TestCostsSayWhatEndsOrGrows(t *testing.T) {
 func TestEstimateForTheOwnBackup(t *testing.T) {
 	file := newCluster(t, "old", Version, 1).backup()
 	for left, want := range map[uint64]FloorCost{
-		50_000: {Keyspace: digits, Burned: 10_000, Left: 40_000, CountFrom: 950_000, HasLinks: true},
-		10_000: {Keyspace: digits, Burned: 10_000, Ends: true, CountFrom: 990_000, HasLinks: true},
+		50_000: {Keyspace: digits, Burned: 10_000, Left: 40_000, CountFrom: 950_000, HasLinks: true, KeyLength: 6},
+		10_000: {Keyspace: digits, Burned: 10_000, Ends: true, CountFrom: 990_000, HasLinks: true, KeyLength: 6},
 	} {
 		w := nearlyUsedUp(t, false, left)
 		estimate := check.Must(Floors{}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(file)))

@@ -121,7 +121,7 @@ func TestMarginsCoverAllJumps(t *testing.T) {
 			j := newJumper(t, "new", 5)
 			check.Equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 			cost := Floors{Auto: true}.Costs([]*pb.Keyspace{testInit().Keyspaces[0]}, false)[0]
-			check.Equal(t, cost, FloorCost{Keyspace: digits, Burned: j.keyspace(digits).Used, Left: 850_000, HasLinks: true})
+			check.Equal(t, cost, FloorCost{Keyspace: digits, Burned: j.keyspace(digits).Used, Left: 850_000, HasLinks: true, KeyLength: 6})
 			return j
 		}},
 		"a floor that counts keys": {600, func(t *testing.T, file []byte) *jumper {

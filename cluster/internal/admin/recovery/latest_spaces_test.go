@@ -26,7 +26,7 @@ func TestCostsIncludeEntriesThatTheStateLacks(t *testing.T) {
 	check.NoError(t, err, s.Close())
 
 	s = open(t, cfg)
-	want := fsm.FloorCost{Keyspace: orders.Name, Burned: 500_000, Left: 500_000, Suspended: true, CountFrom: 900_000, HasLinks: true}
+	want := fsm.FloorCost{Keyspace: orders.Name, Burned: 500_000, Left: 500_000, Suspended: true, CountFrom: 900_000, HasLinks: true, KeyLength: 6}
 	if costs := s.FloorCosts(fsm.Floors{}); len(costs) != 2 || costs[1] != want {
 		t.Errorf("got %+v, want %+v as the second cost", costs, want)
 	}

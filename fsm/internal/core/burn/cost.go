@@ -26,6 +26,7 @@ type Cost struct {
 	CountFrom uint64 // see [CountFrom]
 	HasLinks  bool   // its keys can become links
 	HasCodes  bool   // it is redeemable
+	KeyLength int    // of its longest keys, with prefix and check character
 }
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these
@@ -91,6 +92,7 @@ func Compare(before, after []*pb.Keyspace, suspended map[string]bool) (costs []C
 			cost.CountFrom = CountFrom(row, before)
 			cost.HasLinks = spacerow.HasLinks(row)
 			cost.HasCodes = row.Redeemable
+			cost.KeyLength = spacerow.Space(row).KeyLength()
 			costs = append(costs, cost)
 		}
 	}

@@ -78,25 +78,24 @@ func (t *Tables) passOnExclusions(tiers []*tier, reachable []spacerow.Tier, plac
 		return
 	}
 
-	for nth := len(tiers); nth < len(reachable); nth++ {
-		perm := reachable[nth].Perm
-		for _, heir := range t.all {
-			if heir.row.Standalone || !perm.Space().Meets(heir.perm.Space()) {
-				continue
-			}
+	longer := map[int][]string{} // by the number of the future tier
+	for _, place := range places {
+		if place.nth >= len(tiers) {
+			longer[place.nth] = append(longer[place.nth], string(reachable[place.nth].Perm.AppendKey(nil, place.pos)))
+		}
+	}
 
-			var keys []string
-			for _, place := range places {
-				if place.nth == nth {
-					keys = append(keys, string(perm.AppendKey(nil, place.pos)))
-				}
+	for _, nth := range slices.Sorted(maps.Keys(longer)) {
+		for _, heir := range t.all {
+			if !heir.row.Standalone && reachable[nth].Perm.Space().Meets(heir.perm.Space()) {
+				t.excludeFree(heir, longer[nth])
 			}
-			t.excludeFree(heir, keys)
 		}
 	}
 }
 
-// excludeFree excludes those of the keys that belong to heir, and that are neither used nor excluded there.
+// excludeFree excludes those of the keys that belong to heir, and that are neither used nor excluded there. A key in
+// the leader's buffer counts as used. A suspended key space has no buffer.
 func (t *Tables) excludeFree(heir *tier, keys []string) {
 	var positions []uint64
 	for _, key := range keys {

@@ -36,6 +36,7 @@ type FloorCost struct {
 	CountFrom uint64 `json:"count_from"` // a floor is this position plus the number of keys used since
 	HasLinks  bool   `json:"-"`
 	HasCodes  bool   `json:"-"`
+	KeyLength int    `json:"-"`
 }
 
 // FloorCosts converts costs for output.

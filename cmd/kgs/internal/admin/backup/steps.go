@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
@@ -24,15 +25,16 @@ import (
 // lost growth, which a key space with longer keys must inherit before it issues keys.
 func DisasterSteps(spaces []FloorCost) []string {
 	const (
-		create = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, but do not resume it yet. " +
-			"If kgs refuses it as an overlap, count its keys as keys of the key space that the refusal names."
+		create = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, but do not use or resume it yet. " +
+			"If kgs refuses it as an overlap, add its keys to FILE for each key space that has such keys, or can grow to them."
 		exclude = "Repeat each 'kgs keys exclude' that may be lost."
 		confirm = "If you have created key spaces again, do what their creation has printed, and begin with the shortest keys. " +
 			"Then run 'kgs keyspace confirm'. Until you do, new small key spaces start suspended."
 	)
 
 	var names, resumes []string
-	for _, space := range spaces {
+	byLength := func(a, b FloorCost) int { return a.KeyLength - b.KeyLength }
+	for _, space := range slices.SortedStableFunc(slices.Values(spaces), byLength) {
 		if space.Suspended {
 			names = append(names, space.Keyspace)
 			resume := fmt.Sprintf("Resume %s: '%s'.", space.Keyspace, shelltext.ResumeCommand(space.Keyspace))
@@ -43,7 +45,7 @@ func DisasterSteps(spaces []FloorCost) []string {
 		return []string{create, exclude, confirm}
 	}
 
-	stop := fmt.Sprintf("Stop every program that holds keys of %s, pools included. Start them again only after the resume.", display.Enumerate(names))
+	stop := fmt.Sprintf("Stop every program that takes or holds keys of %s, pools included. Start them again only after the last resume.", display.Enumerate(names))
 	return slices.Concat([]string{stop, create, exclude}, resumes, []string{confirm})
 }
 
@@ -77,6 +79,7 @@ func printDisasterSteps(ctx context.Context, s *remote.Session) {
 			Suspended: k.Suspension != "",
 			HasLinks:  !k.Redeemable && !k.Standalone,
 			HasCodes:  k.Redeemable,
+			KeyLength: keyspace.Space{Prefix: k.Prefix, Length: k.Length, Check: k.Check}.KeyLength(),
 		})
 	}
 
