@@ -65,8 +65,11 @@ type Config struct {
 
 	// NoJumps turns off jumps, and is only for tests. Normally a new leader jumps: it skips a random number of
 	// unused keys. That would hide bugs that issue a key twice. With NoJumps, a new leader continues at the next
-	// unused key, and restores and recoveries assume that the leaders in a lost log did so too. All nodes that
-	// ever belong to a cluster need the same value.
+	// unused key.
+	//
+	// NoJumps also affects restores and recoveries, which discard all keys that lost log entries may have issued.
+	// They normally discard extra keys to allow for jumps, but not with NoJumps. So all nodes that ever belong to a
+	// cluster need the same value.
 	NoJumps bool
 
 	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB.

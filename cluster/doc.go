@@ -29,8 +29,8 @@
 //	}
 //	fmt.Printf("%s\n", keys.Bytes)
 //
-// A new cluster returns [ErrNotInitialized] until an admin says that it is new, or restores a backup. So give
-// your program a command that calls [Node.Init]. For temporary data, set Config.AutoInit instead.
+// A new cluster returns [ErrNotInitialized] until an admin either confirms that it should start empty, or restores
+// a backup. So give your program a command that calls [Node.Init]. For temporary data, set Config.AutoInit instead.
 //
 // Set Logger and Fatal. By default the node logs nothing, and your program is not told when the
 // node is removed or cannot go on. Unless you also set TLS, any host that reaches ClusterAddr is
@@ -40,18 +40,18 @@
 // request's context a deadline. Any node accepts any request. Call [Node.Close] before the program exits, so
 // that a leader gives back the keys in its memory and hands over to another node.
 //
-// The example in example_test.go runs three nodes in one process. The code that calls a [Node] is
-// its front end. Package httpapi is one, and adds the HTTP API.
+// The example in example_test.go runs three nodes in one process. The code that calls a [Node] is called a front
+// end. For example, package httpapi is the front end that serves the HTTP API.
 //
 // # A request for keys
 //
 // A key space is a set of keys with one alphabet and format; "" names the default one. [Node.TakeKeys] issues
 // keys from a key space, with a receipt that lets the caller return unused keys.
 //
-// Such a request normally writes nothing to the log. The leader leases keys in advance: one log entry moves
-// many keys to the table used_keys. The leader then hands these keys out from a buffer in memory (package
-// keybuf). A follower forwards the request to the leader (package forward). Three kinds of request need a log
-// entry of their own: those for voucher codes, very large ones, and those whose retry must get the same keys.
+// Such a request normally writes nothing to the log. The leader leases keys in advance: one log entry moves many
+// keys to the table used_keys. The leader then hands these keys out from a buffer in memory (package keybuf). A
+// follower forwards the request to the leader (package forward). Three kinds of request need a log entry of their
+// own: requests for voucher codes, very large requests, and requests whose retry must get the same keys.
 //
 // # A write
 //
@@ -72,37 +72,37 @@
 //     still issue different keys.
 //   - A write that may have reached the log is never reported as failed. It is retried with its
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
-//   - A node that has lost its data directory does not vote in place of its former self: see
-//     internal/storage/identity.
+//   - A node that has lost its data directory has forgotten its votes and its log, so it may not vote as the member
+//     that it was (package internal/storage/identity).
 //
-// A network partition cannot turn a cluster into two, but a recovery can. A recovery makes one node the only
-// member. If the nodes that it left behind run again and are a majority, both sides can serve until they
-// reach each other. Then one side stops, and reports its keys so that the other side does not issue them. See
-// docs/recovery.md.
+// A network partition cannot turn a cluster into two, but a recovery can. In a recovery, an admin makes one
+// surviving node the only member. Suppose that the other nodes run again later, and are a majority of the old
+// cluster. Both sides can then serve until they reach each other. At that point, one side stops, and reports its
+// keys so that the other side does not issue them. See docs/recovery.md.
 //
-// Nodes trust each other: they forward what a front end has authorized. For each change, the leader only
-// checks the token again.
+// Nodes trust each other. The front end that receives a request decides whether the caller may make it. When the
+// request is a write, the leader checks only the caller's token again.
 //
 // # Design decisions
 //
-//   - Each command carries a session, a number, and the number below which all commands of the
-//     session have been answered. So the state machine only remembers commands in flight, not
-//     minutes of traffic.
+//   - To recognize a retry, the state machine must remember the answer to each command. So a node numbers its
+//     commands, and each command also says below which number the node has received all answers. The state machine
+//     forgets those answers, and so remembers only commands in flight, not minutes of traffic.
 //   - Keys taken with an Idempotency-Key do not come from the buffer. They are leased in the
 //     log entry that stores the answer.
-//   - A front end waits until its own replica has applied a write before it acknowledges it. If the replica
-//     is too slow for the deadline, the outcome is reported as unknown, although the write succeeded.
-//     Otherwise the client might not see its own write.
+//   - A node acknowledges a write only after it has applied the write itself, so that the client's next read sees
+//     the write. If the node cannot apply the write before the deadline, it reports the outcome as unknown,
+//     although the write succeeded.
 //   - A removed node calls Config.Fatal with the reason. In kgs serve, that ends the process.
 //   - If a token id is unknown on this node, the node catches up and looks again: the token may have been
 //     created through another node. A revoked token cannot change anything, because the leader checks each
 //     change. The token can still read on a node that has not applied the revocation yet.
-//   - If fewer than a majority of the voters have disk space, the leader keeps leading and refuses commands
-//     before they are proposed. So refused commands certainly had no effect, and reads still work. A reserve
-//     remains for raft's own entries and for the writes of commands that were accepted before.
-//   - If the disk fills up anyway, two kinds of write wait for space: flushes of the state (package store),
-//     and raft's term and vote (package raftlog). Only a failed sync, or a start on a full disk, ends with
-//     ErrDiskFull. Then the process should open the node again.
+//   - If fewer than a majority of the voters have disk space, the leader keeps leading and refuses commands before
+//     they are proposed. So refused commands certainly had no effect, and reads still work. Some disk space stays
+//     reserved for raft's own entries and for the writes of commands that were accepted before.
+//   - If the disk fills up anyway, two kinds of write wait for space: flushes of the state (package store), and
+//     raft's term and vote (package raftlog). The node stops with ErrDiskFull only if a sync fails, or if it starts
+//     on a full disk. The process should then open the node again.
 //
 // # The internal packages
 //
@@ -116,7 +116,7 @@
 //	network  connections, RPCs and raft's transport
 //	storage  the data directory: the node's identity, raft's log and snapshots
 //
-// Read core first, and there these packages:
+// Start reading with these packages in core:
 //
 //	issuer   leases keys through the log; its comment explains why no key is issued twice
 //	keybuf   the leader's buffer of leased keys

@@ -1,6 +1,6 @@
-// Package pace limits how often a node repeats something. It has tickers for background tasks, and a filter
-// that keeps the same message from flooding the log. [Gap] says when rounds of requests to another node may
-// overlap.
+// Package pace limits how often a node repeats something. It has tickers for background tasks, and a filter that
+// keeps the same message from flooding the log. [Gap] decides whether a node should send further requests to
+// another node before the previous requests are answered.
 package pace
 
 import (

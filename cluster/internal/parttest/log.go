@@ -1,6 +1,6 @@
-// Package parttest has what the tests of a node's parts use instead of a whole node: a log that
-// applies commands at once, a raft, peers and a disk. All of them are in memory and work in a
-// synctest bubble. Only tests import it.
+// Package parttest has fakes for testing one part of a node without starting a whole node. It has a fake log, which
+// applies commands at once, and fakes of raft, of the peers and of a disk. All fakes are in memory, and work in the
+// virtual time of testing/synctest. Only tests import it.
 package parttest
 
 import (

@@ -11,8 +11,11 @@ import (
 // This file keeps a node from rejoining a cluster whose members were rolled back to stale copies of their data. For
 // example, n1 and n2 are restored from old VM snapshots. They form a working cluster, so the intact n3 looks like
 // the faulty node. If an admin now let n3 rejoin, that would discard the only good copy of the data. So a node that
-// rejoins still checks its peers for stale copies, unless the node is fenced (stopped for good) or the admin
-// used --force.
+// rejoins first checks its peers against what it remembers of them, and refuses a stale copy.
+//
+// The node skips this check if the admin used --force. It also skips the check if it is fenced, which means that
+// its data directory records why it must not run until an admin repairs it. What a fenced node remembers may come
+// from a history that the cluster has abandoned, and so proves nothing about its peers.
 
 // viewOf returns what the node knows about a peer's data directory. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.

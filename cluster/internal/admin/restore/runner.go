@@ -10,9 +10,10 @@
 // disk, or is stuck for 10 s, the other nodes switch without it, and that follower catches up later. They wait
 // up to 10 minutes for a follower that is slow but makes progress.
 //
-// While a node builds the new state, it remembers each row that clients change. If clients create about a million
-// links meanwhile, the node may have to start over. A node that is not ready when it applies the switch builds the
-// whole state at that moment, and writes stall for that long.
+// While a node builds the new state, it remembers each row that clients change, so that it can copy these changes
+// into the new state. If clients create about a million links meanwhile, the node may have to start over. A node
+// that is not ready when it applies the switch builds the whole state at that moment, and writes stall for that
+// long.
 package restore
 
 import (

@@ -1,27 +1,27 @@
-// Package health defines when a node is healthy (property P13 in docs/testing/README.md). The readiness
-// probe, the cluster's status, the metrics, and the decisions about removals, promotions and leadership
-// transfers all use these checks. Other nodes get the result as part of this node's status (see
-// peers.Member).
+// Package health defines when a node is healthy. The readiness probe, the cluster's status, the metrics, and the
+// decisions about removals, promotions and leadership transfers all use these checks. Other nodes get the result as
+// part of this node's status (see peers.Member). docs/testing/README.md states the guarantee as property P13.
 //
 // A node is healthy if it meets two conditions. First, it has no fault of its own, such as a full disk or a
 // wrong clock. Second, it makes progress: a follower applies the committed entries and can reach the leader,
 // and a leader commits entries. If the cluster works but this node makes no progress, the node refuses
 // requests at once, so that the client can try another node (outlook.go).
 //
-// Monitor makes these checks. In addition:
+// [Monitor] makes these checks. Four other types watch for particular problems:
 //
-//   - Disks reacts to full disks.
-//   - Delays warns about a slow machine or network.
-//   - Divergence reports members whose state differs from the leader's.
-//   - Ports reports members that accept no new connections.
+//   - [Disks] reacts to full disks.
+//   - [Delays] warns about a slow machine or network.
+//   - [Divergence] reports members whose state differs from the leader's.
+//   - [Ports] reports members that accept no new connections.
 //
 // The cluster's status judges a node differently than the readiness probe does. In the status:
 //
 //   - A short election makes no node unhealthy.
 //   - A node is unhealthy while it shuts down, or if the node that reports the status cannot reach it.
 //   - If two followers cannot reach each other, one of the two is unhealthy.
-//   - After a disk write that took over a second, a node is unhealthy for the length of the stall timeout, because
-//     an election would wait too long for that node's vote.
+//   - A node is unhealthy if several disk writes in a row were slow, and the latest took over a second. An election
+//     would wait too long for that node's vote. The node is healthy again after a faster write, or after it has
+//     written nothing for three heartbeat timeouts plus a second.
 package health
 
 import (

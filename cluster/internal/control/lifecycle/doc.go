@@ -1,31 +1,48 @@
-// Package lifecycle takes a node into its cluster, keeps it in touch with the other members,
-// and stops it when it no longer belongs. Package identity has the rules, and this package
-// gathers their inputs and acts on their results.
+// Package lifecycle makes a node found or join its cluster, keeps the node in touch with the other members, and
+// stops the node when it no longer belongs to the cluster. Package identity has the rules that decide whether a node
+// belongs. This package gathers the inputs for those rules, and acts on their results.
 //
-// One [Loop] drives this state machine:
+// # States
 //
-//	from      when                                                  to
-//	New       it has nodes to join, or a cluster expects it         Joining
-//	New       the other initial nodes have formed the cluster       Joining
-//	New       it is the first initial node, and all are new         Member
-//	New       a leader sends it entries                             Member
-//	Joining   a member adds it, or a leader sends it entries        Member
-//	any       it is fenced because it was removed                   Removed
-//	any       it is fenced for another reason                       Refused
-//	any       its settings or its peers keep it out                 Refused
-//	any       it leads with a wrong member list                     Refused
+// One [Loop] moves the node through five states: New, Joining, Member, Removed and Refused. A node that has a raft
+// log starts as a Member. A node with an empty data directory starts as New.
 //
-// A node starts as a Member if it has a log, and otherwise as New. The states Removed and Refused stop the
-// process. A node is fenced if its data directory records why it must stop, and a fenced node stops again at
-// every start. A node that was Refused without a fence tries again at its next start, because an admin may
-// have corrected its settings or the members.
+// The initial nodes are the nodes that the setting initial-cluster lists. A New node becomes a Member by founding the
+// cluster. It does so only if it has the lowest id of the initial nodes, and all other initial nodes are empty too.
+//
+// A New node becomes Joining if its cluster exists already. The node learns that in one of three ways:
+//
+//   - Its settings name nodes to join.
+//   - Another initial node answers that the cluster has been formed.
+//   - A member of the cluster dials the node, because the cluster lists a member with the node's id.
+//
+// A Joining node asks the members to add it, and becomes a Member once they have done so. A New or Joining node also
+// becomes a Member as soon as a leader sends it log entries.
+//
+// # When a node stops
+//
+// The states Removed and Refused stop the process. A node can enter them from any other state.
+//
+// A node is fenced if its data directory records why it must stop. A fenced node stops again at every start. Its
+// state is Removed if the reason is its removal from the cluster, and otherwise Refused.
+//
+// A node also becomes Refused, but without a fence, in these cases:
+//
+//   - Its settings are wrong. For example, they give an initial node the address of another node.
+//   - Its peers keep refusing it, for example because another member has the same id.
+//   - Another node runs a release that is too old to work with this one.
+//   - It is the leader, and finds by comparison with the other members that its own list of members is wrong.
+//
+// Such a node tries again at its next start, because an admin may have corrected the cause.
 //
 // # Probes
 //
-// Raft stops contacting a node once the node is removed, or a recovery leaves it behind. So the loop probes:
-// it dials a node, makes the handshake, and closes the connection. A member probes all other members before
-// it votes. It probes them again whenever the log has grown, the leader is missing, or a handshake shows
-// something new.
+// Raft stops contacting a node once the node is removed, or once a recovery has made another node the only member.
+// The node would then never learn that it must stop. So the loop probes its peers: it dials a peer, exchanges
+// identities with it in a handshake, and closes the connection.
+//
+// After its start, a member probes all other members before it votes. It probes them again when the log has grown,
+// when the leader is missing, or when a handshake shows a change, such as a peer's new address.
 //
 // # Goroutines
 //

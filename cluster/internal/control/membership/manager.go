@@ -1,16 +1,16 @@
-// Package membership decides who is a member of the cluster and who may vote. On the leader, it
-// changes raft's configuration, and the table of nodes through the log.
+// Package membership decides who is a member of the cluster and who may vote. The leader records each change in two
+// places: in raft's configuration, and in the replicated table nodes, which has a row for each member.
 //
-// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed
-// only if a healthy majority remains. The Founder records the first members of a new cluster. Each node's
-// Registrar keeps that node's row in the table of nodes up to date. The Upgrader switches the cluster to a
-// newer command set once all members support that set.
+// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only
+// if a healthy majority remains. The Founder records the first members of a new cluster. Each node's Registrar
+// keeps that node's row in the table of nodes up to date. The Upgrader switches the cluster to a newer command set
+// (a version of the log's commands) once all members support that set.
 //
-// The leader checks and makes one membership change at a time. For example, if one of four voters is dead,
-// removing either of two healthy voters is safe, but removing both leaves no majority. The leader also makes
-// a change only in the term in which it checked the change, because another leader may have changed the
-// members in between. (Raft could instead compare the index of the last configuration, but GetConfiguration
-// does not return that index.)
+// The leader checks and makes one membership change at a time. For example, if one of four voters is dead, removing
+// either of two healthy voters is safe, but removing both leaves no majority. The leader also makes a change only
+// in the term in which it checked the change, because another leader may have changed the members in between. (Raft
+// can refuse a change if the configuration's log index has changed. kgs cannot use that check, because raft's
+// GetConfiguration does not return the index.)
 package membership
 
 import (

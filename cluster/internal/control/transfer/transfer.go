@@ -1,12 +1,13 @@
-// Package transfer moves leadership to another voter without wasting the keys in the leader's buffer.
+// Package transfer moves leadership to another voter without wasting keys. A leader reserves keys in advance, and
+// keeps them in a buffer in memory. Any keys that it does not give back to the cluster are never issued.
 //
 // Normally the leader chooses a successor, pauses its work, returns its buffered keys with a log entry, and
 // then asks raft to transfer the leadership. If the transfer fails and the node still leads, it resumes its
 // work.
 //
-// A sick leader may be unable to write that entry, for example because its disk is too slow. Such a leader resigns
-// first, and then returns its keys through the new leader. A healthy leader does not use this order, because a node
-// that shuts down may have no successor, or no time to wait for one.
+// An unhealthy leader may be unable to write that entry, for example because its disk is too slow. Such a leader
+// resigns first, and then returns its keys through the new leader. A healthy leader returns its keys first, because
+// it may be shutting down, and may then have no successor or no time to wait for one.
 package transfer
 
 import (

@@ -1,11 +1,11 @@
 // Package upkeep runs the background work of a node.
 //
-// The leader's Tasks are jobs that are too large for one log entry. Each task proposes one short step at a
-// time. If clients are writing, a task normally leaves them at least half of the time. The state machine
-// records each task's progress, so the next leader can continue the task.
+// The leader runs [Tasks]: jobs that are too large for one log entry. Each task proposes one short step at a time.
+// If clients are writing, a task normally pauses between its steps, so that the clients get at least half of the
+// time. The state machine records each task's progress, so the next leader can continue the task.
 //
-// Every node also limits the size of its raft log (LogTuner). If a node saved visits in a file when it last
-// stopped, it writes these visits to the log after its start (VisitFiles).
+// Every node also limits the size of its raft log (LogTuner). A node that cannot write its last visit counts to the
+// log when it stops saves them in a file. After its next start, it writes these counts to the log (VisitFiles).
 package upkeep
 
 import (

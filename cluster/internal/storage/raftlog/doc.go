@@ -7,18 +7,18 @@
 // the other files, and the node compares them at startup. If the log or the vote is missing or outdated, the node
 // refuses to start, and changes no file.
 //
-//   - raft/log/*.wal holds the log entries, in numbered batches with checksums. The entries show that vote.db is
-//     missing, or has an earlier term than the last entry.
+//   - raft/log/*.wal holds the log entries, in numbered batches with checksums. Each entry has a term. So the
+//     entries reveal if vote.db is missing, or if its term is earlier than the last entry's.
 //   - raft/vote.db holds the term and the vote. Each write to this file also records the log's id and the number of
 //     the log's last batch. That shows whether the log ends too early, or belongs to another node.
 //   - raft/last-write holds the sequence numbers of the last batch and the last vote. They show whether the log or
 //     vote.db has lost its latest write.
 //   - node.json holds the node's identity, of which history.json has a copy (package identity). A node that has a
-//     cluster id must also have a log, so the identity shows that the whole log was deleted. A node that has lost
-//     both files refuses to start too.
+//     cluster id must also have a log, so the node notices if its whole log was deleted. A node that has lost both
+//     node.json and history.json also refuses to start.
 //
-// The check has two limits. kgs never syncs last-write, so after a power loss the file may not know of the last 30
-// s of writes. If those writes are also damaged at the end of the log, the node assumes that the power loss
+// The check has two limits. kgs never syncs last-write, so after a power loss that file may lack the last 30
+// seconds of writes. If those writes are also damaged at the end of the log, the node assumes that the power loss
 // interrupted them, and drops them. And if last-write is missing, the node still starts, but cannot detect that the
 // end of its log is lost.
 package raftlog

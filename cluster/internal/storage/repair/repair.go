@@ -1,33 +1,38 @@
-// Package repair rebuilds raft's damaged files for a node that has no other node to copy them from. Normally
-// the node's state must be intact.
+// Package repair rebuilds raft's damaged files for a node that has no other node to copy them from. Normally the
+// node's state, the database that results from applying the log, must be intact.
 //
-// The state already contains the effects of all log entries up to its own index. So the new files need only
-// snapshot metadata at that index, and the readable entries after that index. A repair has three steps:
+// The state already contains the effects of all log entries up to the last applied index. So the new files need
+// only snapshot metadata at that index, and the readable entries after that index. A repair has three steps:
 //
 //  1. [Examine] collects the metadata and the entries in memory, and changes nothing.
-//  2. If entries may be missing, the caller appends a recovery: an entry that burns the keys that the missing
-//     entries may have issued.
+//  2. If entries may be missing, the caller appends a recovery: an entry that marks all keys that the missing
+//     entries may have issued as used, so that they are never issued again.
 //  3. [Plan.Install] switches to the new files in one step. So the node never starts from a shorter log that
 //     lacks the recovery.
 //
-// The entries that follow a missing entry do not keep all their effects (gap.go).
+// An entry can depend on earlier entries, so the entries after a missing entry may lose some of their effects when
+// they are replayed (gap.go).
 //
-// If the state is damaged but the log still begins with the cluster's first entry, step 3 also replaces the
-// state with an empty one, and the node rebuilds it from the log. Otherwise a state with damaged rows cannot
-// be repaired. The node keeps it, so that an admin can export the intact rows.
+// If the state is damaged but the log still begins with the cluster's first entry, step 3 also replaces the state
+// with an empty one, and the node rebuilds it from the log. Otherwise a state with damaged rows cannot be repaired.
+// The node keeps that state, so that an admin can export the intact rows.
 //
 // # What a repair costs
 //
-// The cost depends on what is damaged or missing:
+// A repair that appends a recovery uses up keys, and may lose writes. Whether a recovery is needed depends on what is
+// damaged or missing. These cases need no recovery, and lose nothing:
 //
-//   - snapshots/, raft/vote.db, or a log entry that the state has already applied: nothing.
-//   - state/, if its rows are intact or the log begins at index 1: nothing.
-//   - node.json: nothing if the cluster never had other members, and otherwise a recovery.
-//   - A log entry that is not applied yet, or the end of the log: a recovery. The writes in the lost entries
-//     are gone. So are all later batches of voucher codes, and the links in any key space or domain that a lost
-//     entry had created.
-//   - All of raft/: a recovery. The writes since the state was last saved are gone. After a clean stop, there
-//     are no such writes.
+//   - The folder snapshots/, the file raft/vote.db, or a log entry that the state has already applied.
+//   - The folder state/, if its rows are intact or the log begins at index 1.
+//   - The file node.json, if the cluster never had other members.
+//
+// These cases need a recovery:
+//
+//   - The file node.json, if the cluster has had other members.
+//   - A log entry that is not applied yet, or the end of the log. The writes in the lost entries are gone. So are
+//     all later batches of voucher codes, and the links in any key space or domain that a lost entry had created.
+//   - The whole folder raft/. The writes since the state was last saved are gone. After a clean stop, there are no
+//     such writes.
 package repair
 
 import (

@@ -1,12 +1,12 @@
 // Package wal stores raft's log in a write-ahead log. It can also store raft's stable values, such as the
 // term and the vote.
 //
-// The log is a sequence of numbered batches in segment files. Each write of raft is one batch,
-// so it costs one write and one sync, and takes effect as a whole or not at all. That includes
-// the replacement of entries by those of a newer leader. See batch.go for the format.
+// The log is a sequence of numbered batches in segment files. Each write that raft makes becomes one batch, which
+// costs one write to the file and one sync. A batch takes effect completely or not at all, even if it replaces
+// existing entries with the entries of a newer leader. See batch.go for the format.
 //
-// A segment that only contains deleted entries is removed. Each segment begins with a copy of the
-// stable values, so no value is lost with it.
+// A segment that only contains deleted entries is removed. Each segment begins with a copy of the stable values, so
+// removing an older segment loses none of these values.
 package wal
 
 import (
