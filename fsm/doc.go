@@ -1,8 +1,8 @@
-// Package fsm is the replicated state machine of kgs. It keeps the two key tables unused_keys
-// and used_keys, the links, and the results that make retries safe. The package is
-// deterministic: the same log entries cause the same writes on every node, no matter how they
-// are grouped into batches. It reads no clock (each entry contains the leader's time), draws no
-// random numbers (commands contain the secrets), and knows nothing of networks or HTTP.
+// Package fsm is the replicated state machine of kgs. It keeps the two key tables unused_keys and used_keys, the
+// links, and the results of recent commands, with which it answers retries. The package is deterministic: the same
+// log entries cause the same writes on every node, no matter how they are grouped into batches. It reads no clock
+// (each entry contains the leader's time), draws no random numbers (a command that needs a random secret contains
+// it), and knows nothing of networks or HTTP.
 //
 // Programs should not import this package: its names may change in any release.
 //
@@ -20,15 +20,15 @@
 //  2. advances the replicated clock (the latest time of any entry) to the entry's time;
 //  3. applies each command, unless it is a retry of one that has been applied before;
 //  4. deletes some rows that have expired;
-//  5. writes the rows that nearly every command changes, once per entry, and ends the entry in
-//     the store's batch, which extends the hash chain.
+//  5. writes the rows that nearly every command changes, such as the cluster's state, once for the whole entry.
+//     Then it adds the entry's writes to the hash chain.
 //
-// All entries that raft passes in one call are committed as one store batch. Only then do
-// readers see them.
+// All entries that raft passes in one call are committed as one store batch. Readers see the entries' writes only
+// after that commit.
 //
-// A malformed command is refused, because a fatal error would stop every node for good. Apart
-// from background work, a refused command changes nothing. Tables that contradict each other
-// stop the state machine ([ErrDamaged]).
+// A malformed command is refused, because a fatal error would stop every node for good. Apart from background work,
+// a refused command changes nothing. If the state machine finds that its tables contradict each other, it stops
+// with [ErrDamaged].
 //
 // # Parts
 //
@@ -45,9 +45,9 @@
 //
 // Package fsm/cmdset lists the command sets, and what each of them changed.
 //
-// Package keyspace has the arithmetic of keys, and package refmodel a second, plain
-// implementation of all commands against which the tests compare this one. [Raft] is the only
-// type that knows package raft.
+// Package keyspace computes keys from their numbers. Package test/refmodel is a second, simple implementation of
+// all commands, and the tests compare the state machine with it. [Raft] is the only type here that depends on
+// hashicorp/raft.
 //
 // # Adding a command
 //

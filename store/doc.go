@@ -8,13 +8,16 @@
 //
 // # Reading and writing
 //
-//   - A [Batch] takes the writes of log entries, and reads them on top of the committed state.
-//   - A [DB] reads the latest commit. A [View] is a snapshot for any goroutine, and can be
-//     written as a stream, which [DB.Restore] reads. A [Reader] is a faster snapshot for one
-//     goroutine. A [Checkpoint] is a snapshot of the files, whose stream is faster to restore.
-//   - A [Draft] is a new state that is built beside the current one, while a [Tracker] records
-//     which rows change. [Batch.Switch] and [Batch.Replace] are log entries that replace all
-//     rows.
+//   - A [Batch] collects the writes of log entries. A read from a Batch sees the committed state plus these writes.
+//   - A [DB] reads the latest commit.
+//   - A [View] is a snapshot of the rows that any goroutine can read. It can be written out as a stream, from which
+//     [DB.Restore] rebuilds the state.
+//   - A [Reader] is a faster snapshot, for use by one goroutine.
+//   - A [Checkpoint] is a snapshot of the database's files. Its stream is faster to restore than a View's.
+//   - A [Draft] is a new state that is built beside the current state. Meanwhile, a [Tracker] records which rows of
+//     the current state change.
+//   - [Batch.Switch] and [Batch.Replace] replace all rows, as the effect of one log entry. Switch takes the new rows
+//     from a Draft, and Replace takes them from a callback.
 //
 // # On disk
 //
@@ -22,7 +25,8 @@
 //	Dir/CURRENT-STATE    the name of the current state directory
 //	Dir/state-000007/    that directory, a Pebble database
 //
-// In the database, the first byte of every key is the number of its table:
+// In the database, the first byte of every key is the number of its table. One special row, the applied row, has the
+// index and term of the last applied log entry. It also has the chain, a running hash of all writes so far:
 //
 //	0x00                 the applied row: layout version, index, term, chain (25 bytes)
 //	0x01 key             a row of keyspaces
@@ -44,81 +48,80 @@
 //     a Restore.
 //   - Open loads no rows into memory.
 //
-// # Crash matrix
+// # Crashes and disk errors
 //
-// "Killed" means that the process is killed, or that a power loss drops unsynced data and
-// directory entries at random. Each line has a test in crash_test.go, failure_test.go,
-// restore_test.go, draft_test.go, checkpoint_test.go, damage_test.go or open_test.go.
+// This section covers two kinds of failure. In a crash, the process is killed, or a power loss drops unsynced data
+// and directory entries at random. In a disk error, the process keeps running. Each case has a test in crash_test.go,
+// failure_test.go, restore_test.go, draft_test.go, checkpoint_test.go, damage_test.go or open_test.go.
 //
-//	killed                                what the next Open finds
-//	------                                ------------------------
-//	between Commits                       the state after some earlier Commit, at least up to the last Flush;
-//	                                      raft replays the entries after it
-//	inside a Commit, before Flush         the same: a batch is applied entirely or not at all
-//	inside Rewrite                        as in a Restore
-//	inside Batch.Replace                  as in a Restore: the old state without the batch, or the new one
-//	while a Draft exists                  the old state; the Draft is removed
-//	while a Checkpoint is taken or open   as between Commits; the Checkpoint is removed
-//	inside Batch.Switch                   as in Batch.Replace
-//	inside Flush, or a flush or           the same; half-written tables are removed by Pebble
-//	compaction in the background
-//	after Flush returned nil              at least everything committed before Flush was called
-//	inside the very first Open            an empty state: the creation is repeated
-//	inside a later Open                   the same state as before
-//	Restore, reading the stream or        the old state; the incomplete directory is removed
-//	building the new directory
-//	Restore, before the rename of         the old state; the new directory is removed
-//	CURRENT-STATE
-//	Restore, after the rename, before     either the old or the new state, complete; the other directory
-//	its directory is synced               is removed
-//	after Restore returned nil            the new state
-//	while the old state is removed        the new state; the rest of the old one is removed
+// After a crash, the next Open normally finds the state as of some earlier Commit, with each batch either complete or
+// absent. That state includes everything that was committed before the last successful Flush was called. Raft replays
+// the later entries. This holds for a crash between Commits, and during a Commit, a Flush, a compaction or a
+// Checkpoint. Half-written files are removed, and so is any Draft or Checkpoint. A crash during Open changes nothing,
+// except that an interrupted first Open is repeated, and gives an empty state.
 //
-//	fails without a crash                 what happens
-//	----------------------                ------------
-//	the stream of a Restore               an error; the old state stays in use, the new directory is removed
-//	a write in a Restore (full disk)      the same
-//	the directory sync after the rename   ErrFailed: which state a power loss would leave is unknown
-//	a background write, on a full disk    it is retried while AwaitRoom returns true; Commit blocks once the
-//	                                      memtables are full. Otherwise as below
-//	a write or sync of a flush or a       ErrFailed: OnFatal is called, and every later Commit and Flush fails.
-//	compaction                            Reads still work. Nothing more is written, even if the disk has
-//	                                      space again: the next Open finds a prefix
-//	a checksum, when reading              ErrCorrupt for the reader, ErrFailed as above, and Damage, also after
-//	                                      the next Open. If the rows are intact, Rewrite repairs it after an
-//	                                      Open with RowsOnly
-//	a read or write of a Checkpoint       an error, and Damage unless the disk is full; the store goes on
-//	a checksum or a missing file at Open  ErrCorrupt, with the advice to rejoin or recover the node
-//	a checksum in the manifest, at Open   the same, or the state of an earlier Flush, which the caller must
-//	                                      compare with its log; see Options.CheckPosition
+// Restore, Rewrite, Batch.Replace and Batch.Switch build a new state directory, and then switch to it by renaming a
+// file to CURRENT-STATE. After a crash, Open finds one complete state, and removes the other directory:
+//
+//	time of the crash                                  state that Open finds
+//	before the rename                                  the old state, without the writes of the batch
+//	after the rename, before its directory is synced   the old state or the new state
+//	after the call has returned nil                    the new state, even if the old one is only half removed
+//
+// Disk errors have these effects:
+//
+//   - If a Restore cannot read its stream or write the new directory, it returns an error. The old state stays in
+//     use, and the new directory is removed.
+//   - If the directory sync after the rename fails, the error is ErrFailed, because nobody knows which state a power
+//     loss would leave.
+//   - If a background write finds the disk full, it is retried as long as Options.AwaitRoom returns true. Meanwhile,
+//     Commit blocks once Pebble's write buffers (memtables) are full.
+//   - If a flush or a compaction finally cannot write or sync, the store fails with ErrFailed. It calls
+//     Options.OnFatal, and every later Commit and Flush fails. Reads still work. The store writes nothing more, even
+//     if the disk has space again, so the next Open finds the state as of an earlier Commit.
+//   - If a read finds a wrong checksum, the reader gets ErrCorrupt, and the store fails in the same way. [DB.Damage]
+//     reports the error, also after the next Open. If the rows themselves are intact, open the store with
+//     Options.RowsOnly, and call Rewrite to repair it.
+//   - If a read or a write of a Checkpoint fails, the caller gets an error, and the store keeps working. DB.Damage
+//     reports the error too, unless the cause is a full disk.
+//   - If Open finds a wrong checksum or a missing file, it returns ErrCorrupt, with the advice to rejoin or recover
+//     the node.
+//   - If the wrong checksum is in Pebble's manifest (its list of files), Open may instead find the state of an earlier
+//     Flush. So the caller must compare the state with its log; see Options.CheckPosition.
 //
 // # Design decisions and measurements
 //
 // Measured on 2 shared cores with 8-byte random keys and 100-byte values; see bench_test.go.
 //
-// Lookups use iterators with L6 filters instead of Pebble's Get, which does not use the bloom
-// filters of the last level: looking up an absent key takes 1.4 us instead of 8 us. A batch
-// reuses these iterators: checking that a key is absent and putting it takes 2.6 us;
-// IndexedBatch.Get and Set take 7.8 us. An indexed batch costs 0.11 us per Put. A plain batch
-// with a map beside it costs the same, so the indexed batch stays. Most lookups of idempotency
-// records and new aliases skip the memtables, see unflushed.go.
+// Pebble's Get does not use the bloom filters of the last level (L6). So lookups use iterators, which do use these
+// filters. Looking up an absent key then takes 1.4 us instead of 8 us.
+//
+// A batch reuses its iterators. Checking that a key is absent and then putting it takes 2.6 us, compared with 7.8
+// us for Get and Set on Pebble's indexed batch. The store still keeps its writes in an indexed batch, which costs
+// 0.11 us per Put, because a plain batch with a map beside it costs the same. Most lookups of idempotency records
+// and of new link names skip the memtables; see unflushed.go.
 //
 // Pebble steps over deleted rows one by one until it compacts them, and a large store can keep millions of
 // them. When a Batch or a Reader meets many deleted rows, in any table, the store remembers their key range,
 // and later Batches and Readers seek past it. So callers can use a table as a queue, and need no cursor. A
 // DB, a View and a Cursor lack this shortcut.
 //
-// Restore writes rows into sorted tables and ingests them: a million take 0.35 s, without memtables
-// or compactions.
+// Restore writes the rows into sorted files, and adds these files directly to Pebble. That needs no memtables or
+// compactions, so a million rows take 0.35 s.
 //
-// Memory of a whole process that has loaded a million rows and reads them at random, static
-// binary: 220 MB with the defaults, 390 MB with 32 MiB memtables and a larger cache.
+// A statically linked process that has loaded a million rows, and reads them at random, uses 220 MB of memory with
+// the default options. It uses 390 MB with 32 MiB memtables and a larger cache.
 //
-// According to its source, Pebble 2.1.7 handles disk errors as follows. It retries a failed
-// flush immediately and forever, while Flush blocks and, with full memtables, Commit too. After
-// a failed manifest write it calls Logger.Fatalf, by default os.Exit, and continues if that
-// returns. A failed directory sync panics on a background goroutine. The directory entry of a
-// new manifest is synced together with the marker that refers to it, so a file system that does
-// not order these writes can keep the marker and lose the manifest. failure.go and failstop.go
-// turn the failures into ErrFailed and sync the manifest's directory entry first.
+// According to its source, Pebble 2.1.7 handles disk errors in ways that a node cannot accept:
+//
+//   - Pebble retries a failed flush immediately and forever. Meanwhile Flush blocks, and so does Commit once the
+//     memtables are full.
+//   - After a failed write to the manifest, Pebble calls Logger.Fatalf, which by default exits the process. If Fatalf
+//     returns, Pebble continues.
+//   - A failed directory sync panics on a background goroutine.
+//   - Pebble syncs the directory entry of a new manifest together with the marker file that refers to the manifest. A
+//     file system that does not order these two writes can keep the marker and lose the manifest.
+//
+// So failure.go and failstop.go turn the first three failures into ErrFailed, and sync the manifest's directory entry
+// before the marker.
 package store

@@ -137,10 +137,11 @@ func (db *DB) Use(t Table, key []byte, fn func(value []byte) error) (ok bool, er
 	return ok, fnErr
 }
 
-// Scan calls fn with the rows [from, to) of a table in ascending order, as of the last commit
-// before it started, until fn returns false. If to is nil, the range ends with the table. Keys
-// come without the table byte. Both slices are only valid inside fn. A long Scan delays the
-// removal of the files it reads.
+// Scan calls fn for each row of table t whose key is in [from, to), in ascending order, until fn returns false. If
+// to is nil, Scan continues to the end of the table. Scan sees the state as of the last commit before it started.
+//
+// The key and the value that fn gets are valid only until fn returns. The key lacks the one-byte prefix with which
+// the store tells its tables apart. A long Scan delays the removal of the files that it reads.
 func (db *DB) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) error {
 	s, err := db.acquire()
 	if err != nil {

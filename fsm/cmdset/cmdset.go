@@ -1,5 +1,5 @@
-// Package cmdset names the command sets by what they changed. A command set is a numbered version of the
-// state machine's commands and their effects.
+// Package cmdset has constants for the command sets. A command set is a numbered version of the state machine's
+// commands and their effects.
 //
 // Programs should not import this package: its names may change in any release.
 //
@@ -7,9 +7,9 @@
 // constants have the same value, and code uses the name of the change that it implements. The numbers are
 // stored and never change.
 //
-// A cluster must have reached the command set [Oldest] before its nodes serve requests. The changes up to that
-// command set have names only so that the state machine can replay old logs and read old backups. `make lint`
-// forbids those names outside fsm.
+// A cluster must have reached the command set [Oldest] before its nodes serve requests. So the changes up to that
+// command set are always in effect on a serving node. Their constants exist only so that the state machine can
+// replay old logs and read old backups, and `make lint` forbids them outside fsm.
 package cmdset
 
 import "github.com/kgs-cluster/kgs/fsm/pb"

@@ -33,17 +33,17 @@
 //	pos, ok := perm.Position(string(key))   // 0, true
 //	keys := perm.AppendKeys(nil, 0, 10_000) // 60,000 bytes, the fast way
 //
-// A space may have a prefix and a check character. Both are added around the output of FF1 and
-// do not affect the position. Position rejects a key with a wrong check character, and Fault
-// reports it. The check character is Luhn mod N: it works with any alphabet of an even number
-// of characters and, unlike ISO 7064, needs no characters outside the alphabet.
+// A space may have a prefix, and a check character that detects typing errors. Both are added around the output of
+// FF1 and do not affect the position. Position rejects a key with a wrong check character, and Fault reports it.
+// The check character is Luhn mod N: it works with any alphabet of an even number of characters and, unlike ISO
+// 7064, needs no characters outside the alphabet.
 //
 // A space may leave out the keys with a leading zero. The space then has fewer positions, which still count
 // from 0 without gaps. If FF1 produces a string with a leading zero, the permutation encrypts that string
 // again, until the result has no leading zero.
 //
-// In a case-insensitive space, the letters of a key may be written in either case. Position
-// accepts every spelling, and [Permutation.Canonical] returns the key itself.
+// In a case-insensitive space, the letters of a key may be written in either case. Position accepts every spelling,
+// and [Permutation.Canonical] returns the spelling in which kgs issues the key.
 //
 // The secret and the order of the characters in the alphabet define the permutation. Neither
 // may change once a key has been issued.

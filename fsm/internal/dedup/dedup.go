@@ -4,9 +4,9 @@
 //
 // There are two kinds of retry:
 //
-//   - A node forwards a command to the leader again after an election, with the same request id. Each node's
-//     requests belong to a session, which keeps an answer until the node acknowledges it. The node must retry
-//     within [SessionIdle].
+//   - A node forwards a command to the leader again after an election, with the same request id. The state machine
+//     keeps a session for each node's process. The session stores each answer until the node acknowledges that it
+//     has received the answer. The node must retry within [SessionIdle].
 //   - A client repeats a request with the same idempotency key. An idempotency record keeps the answer for
 //     [RecordKept].
 package dedup

@@ -1,6 +1,23 @@
 // Package schema says how rows are keyed and encoded, for all packages that share a table.
 //
-// How the rows of each table are keyed:
+// The list below has one line for each kind of row. A row's key is the listed parts, joined in that order. A number
+// in parentheses is a size in bytes, a bare number is a byte with that value, and "-" is an empty value. The list
+// uses these terms:
+//
+//   - A position is the number of a key in its key space, and a run is a range of positions.
+//   - A tier is the keys of one length in a key space. "id" alone is the id of a tier.
+//   - A lease is a run that a leader has reserved for issuing. A restore burns a lease by marking its keys as used
+//     for good.
+//   - A quarantine is the period that a returned key waits before it can be issued again.
+//   - Reported keys are keys that the losing side of a split brain may have issued.
+//   - A timeline counts visits over time. Its head is its most recent part.
+//   - A tally is the visit counts that can be added to a sum, and subtracted from it, exactly.
+//   - The backlog of a sum is the changes that have not been merged into the sum yet.
+//   - The past of a link is its older visit counts, which were moved out of its row in link_visits.
+//   - A ring is a ring buffer, and a slot is one place in it.
+//   - A command set is a numbered version of the log's commands.
+//
+// In the table webhooks, "id" is the id of a webhook instead, and "position" is a place in its queue of events.
 //
 //	table               key                                              value
 //	meta                "state"                                          pb.ClusterState
@@ -57,7 +74,7 @@
 //	idempotency         idempotency key                                  pb.IdempotencyRecord
 //	idempotency_expiry  time, idempotency key                            -
 //
-// The key of a link is its ID, see [LinkID]. In an index per domain, the domain and a 0 follow
-// the index. Numbers are big-endian, so that rows are ordered by number. Runs are half-open:
-// the end is the first position after the run.
+// Where a row's key contains the key of a link, it has the link's ID, which also names the domain (see [LinkID]).
+// In link_lists, an index that is kept per domain has the domain and a 0 after the byte "index". Numbers are
+// big-endian, so that rows are ordered by number. Runs are half-open: the end is the first position after the run.
 package schema

@@ -1,6 +1,6 @@
-// Package txn holds the context that all commands of one log entry share. That is the entry's index, term and
-// time, the store's batch for its writes, and the row with the cluster's state, which has the replicated
-// clock and the command set.
+// Package txn holds the context that all commands of one log entry share. The context has the entry's index, term
+// and time, and the store's batch, which collects the entry's writes. It also has the row with the cluster's state.
+// That row holds the cluster's time, and the version of the log's commands that is in use (the command set).
 //
 // The state machine has one Txn, and reuses it for every entry. Each part of the state machine keeps a
 // pointer to the Txn, and only the goroutine that applies entries may use it. The nodes compare their states

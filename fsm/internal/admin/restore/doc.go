@@ -1,5 +1,5 @@
-// Package restore replaces the state with the contents of a backup. It also burns every key that somebody may
-// have: it marks the key as used, so that the key is never issued again.
+// Package restore replaces the state with the contents of a backup. It also burns every key that may have been
+// issued: it marks the key as used, so that the key is never issued again.
 //
 // The package owns the table staging, and the rows "staged" and "restores" of the table meta. It reads all
 // other tables, and writes them only in the new state.
@@ -18,42 +18,51 @@
 // leader fails, the cluster continues without the restore, and one node has a state that was
 // never agreed on.)
 //
-// # One merge
+// # Building the new state
 //
-// Package schema says what happens to each table ([schema.Fate]). A rule in this package implements that fate
-// in up to three steps, which build a draft of the new state:
+// A replica builds the new state in a draft, a second database beside the current one. Package schema says for each
+// table whether a restore replaces, keeps or drops it ([schema.Fate]). For each table, a rule in this package does
+// that work in up to three steps:
 //
 //   - Fill: write the table into the draft, mostly from the backup.
 //   - Follow: merge the rows that the cluster has changed since then.
 //   - Finish: complete the table, while the entry with RestoreBackup is applied.
 //
-// From command set 5 on, BeginRestore precedes the parts and records a job, which later holds the
-// outcome. Each replica can then fill the draft and follow the changes in the background
-// ([Restorer.Prepare]), so that writes only wait for the last changes and the small tables.
+// From command set 5 on (a version of the log's commands), the command BeginRestore precedes the parts of the
+// backup. It records a restore job, a row that later holds the outcome. Each replica can then run Fill and Follow
+// in the background ([Restorer.Prepare]). So clients' writes wait only while the replica merges the last changes
+// and writes the small tables.
 //
-// This preparation is local to a replica, and the log does not depend on it. A replica without a prepared
-// draft, after a restart for example, takes all three steps when it applies RestoreBackup. So does every
-// replica if the restore has no job. With or without preparation, the replicas get the same rows, because no
-// large table depends on the entry with RestoreBackup: tombstones and burned positions get the time and index
-// of BeginRestore. The hash chain covers all rows, so a replica whose preparation went wrong stops.
-// RestoreBackup still makes every decision, including the new high-water marks.
+// This preparation is local to a replica, and the log does not depend on it. A replica without a prepared draft,
+// after a restart for example, takes all three steps when it applies RestoreBackup. So does every replica if the
+// restore has no job.
+//
+// Prepared and unprepared replicas get the same rows, because no large table depends on the entry with
+// RestoreBackup. For example, the rows that mark deleted links (tombstones) and burned keys get the time and index
+// of BeginRestore. The replicas compare a hash of all rows, so a replica whose preparation went wrong stops.
+// RestoreBackup still makes every decision, including how many keys to burn.
 //
 // # Burning keys
 //
-// A key space numbers its keys with positions, and its high-water mark is the first position that it has not
-// generated yet. A restore sets a new high-water mark above both the backup's and this cluster's; package
-// burn says how far above. If necessary, the new mark lies in the next tier (the keys of the next length).
+// A key space numbers its keys with positions, and generates them (makes them available for issuing) in ascending
+// order. Its high-water mark is the first position that it has not generated yet. A restore sets a new high-water
+// mark above both the backup's and this cluster's; package burn says how far above. If necessary, the new mark lies
+// in the next tier (the keys of the next length).
 //
-// Below the new mark, the restore burns all leased, returned and unused positions. Their keys cannot be
-// issued or returned. A burned key can still get a link in three cases: the table held_keys shows that the
-// key was leased (see held.go), the caller has a receipt for the key from before a disaster (see below), or
-// an admin puts a link back.
+// Below the new mark, the restore burns all positions, whether they were unused, returned by a caller, or leased
+// (reserved by a leader for issuing). Their keys cannot be issued or returned. A burned key can still get a link in
+// three cases:
 //
-// One kind of position is not burned. A new leader jumps over some positions, and a restore job leaves these
-// unused, unless another history of the cluster may have issued them (see spare.go).
+//   - The table held_keys shows that the key was leased, so a caller may hold it (see held.go).
+//   - The caller has a receipt, the signed proof that it was given the key, from before a disaster (see below).
+//   - An admin restores a link with that key.
 //
-// Aliases above the high-water mark stay used. A link that only this cluster has leaves a tombstone, so its
-// key or alias is burned too.
+// The restore spares one kind of position below the new mark. Each new leader skips some positions at random, and
+// the log shows that nobody received their keys. A restore job leaves these positions unused, unless another
+// cluster with the same key spaces may have issued them (see spare.go).
+//
+// An alias is a key that a user chose for a link. Aliases above the high-water mark stay used. If this cluster has
+// a link that the backup lacks, the restore replaces the link with a tombstone, so its key or alias is burned too.
 //
 // No key is issued twice, for this reason. Every issued key was leased by a log entry, and this cluster's
 // high-water mark covers all entries before the restore. A key that is leased after the restore lies above
@@ -68,25 +77,25 @@
 //     positions in the backup's key spaces.
 //   - The admin has not set a floor (a position below which no key is issued) for each key space. This
 //     cluster cannot know how many keys the other cluster issued after the backup.
-//   - The admin has set a floor without a name, which applies to all key spaces that have no floor of their
-//     own, and that floor would exhaust one of them. Lowering the floor for that key space would be a guess.
+//   - The admin has set a general floor, for all key spaces that have no floor of their own, and that floor would
+//     use up all keys of one key space. kgs does not guess a lower floor for that key space.
 //
-// The rules for floors also apply to a backup of this cluster that is ahead of the cluster's log, see package
-// lostlog.
+// The two rules for floors also apply to this cluster's own backup, if the backup includes the effects of log
+// entries that the cluster has lost (see package lostlog).
 //
-// From command set 20 on, these restores need no floor. They count as a disaster instead, which means that
-// keys may have been issued that the log does not show. So does any restore that has a floor. After a
-// disaster, the restore burns a wide margin, and small key spaces issue no keys until an admin confirms them
-// (package disaster).
+// From command set 20 on, kgs no longer demands a floor for such a backup, or for a backup of another cluster.
+// Instead, the restore counts as a disaster: an event after which callers may hold keys that the log does not show.
+// Any restore with a floor is a disaster too. After a disaster, the restore burns a wide margin, and small key
+// spaces issue no keys until an admin resumes them (package disaster).
 //
-// Suppose that cluster B has adopted a backup of cluster A. B then has the permutations of A's other backups
-// too, which are called related backups. B can merge a related backup at any time, with floors as above. B
-// keeps its key spaces, voucher codes and high-water marks, and adds the key spaces and tiers that only the
-// backup has. The safety margin then counts from the backup's high-water mark, not from B's. The restore is
+// Suppose that cluster B has adopted a backup of cluster A. A's other backups then use the same permutations as B,
+// and are called related backups. B can merge a related backup into its state at any time, under the same rules for
+// floors. B keeps its key spaces, voucher codes and high-water marks, and adds the key spaces and tiers that only
+// the backup has. The safety margin then counts from the backup's high-water mark, not from B's. The restore is
 // refused if A and B have each added a key space or a tier that the other lacks.
 //
-// So the margins of several related backups do not add up: only the highest one counts. Each further restore
-// also burns the keys that B has generated but not issued, about 1 % of a small key space. Keys that only a
-// newer backup has issued count as burned. A key space that B already has keeps its settings, and an issued
-// voucher code stays valid even if another backup excludes it.
+// So if B restores several related backups, their margins do not add up: only the margin above the highest
+// high-water mark counts. Each further restore also burns the keys that B has generated but not issued, about 1 %
+// of a small key space. Keys that only a newer backup has issued count as burned. A key space that B already has
+// keeps its settings, and an issued voucher code stays valid even if another backup excludes it.
 package restore

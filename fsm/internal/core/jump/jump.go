@@ -47,16 +47,18 @@ const (
 	maxAliases = 2048
 )
 
-// Range returns the most free keys that new leaders can leave behind by skipping, in a key space with size
-// keys. Each new leader skips ahead at random, but the skips wrap around within the lowest free keys (the
-// [Ring]), so the limit holds for any number of elections. For example, Range is 50,000 if size is a million.
+// Range returns an upper limit for the number of free keys that new leaders leave behind when they skip ahead. size
+// is the number of keys in the key space. For example, Range is 50,000 if size is a million. Each new leader skips
+// a random distance, but always lands within the lowest Range free keys (the [Ring]). So the limit holds for any
+// number of elections.
 //
 // When log entries are lost, the cluster must discard every key that they may have issued. If the leaders
 // that wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
 //
-// That is enough, however often those leaders skipped, reserved and gave back keys. Suppose that the lost
-// entries never had more than n additional keys in use at a time. Then they reached at most n + Range free
-// keys beyond the last key that the cluster knows to be generated.
+// Adding Range once is enough, however often those leaders skipped, reserved and gave back keys. For example, take
+// a million keys, of which the surviving log has generated the first 200,000, that is, made them available for
+// issuing. Suppose that the lost leaders never had more than 1,000 keys in use beyond those that the surviving log
+// shows as used. Then these leaders reached at most 1,000 + 50,000 free keys past the first 200,000.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 // step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a

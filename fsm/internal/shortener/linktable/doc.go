@@ -7,41 +7,43 @@
 //
 // # Adding a field of a link
 //
-// git grep -iE 'forward_?query' shows most of these places.
+// For an example of most of these steps, run git grep -iE 'forward_?query'.
 //
-//  1. Define it: Link in fsm/pb/rows.proto, an optional field of UpdateLink in fsm/pb/command.proto, then make
-//     proto.
-//  2. Name the command set that introduces it: fsm/cmdset, and cases for CreateLink and UpdateLink in Needs in
-//     fsm/version.go.
-//  3. Store it: AppendLink in fsm/internal/codec/encode.go, which drops a field that it does not know. decodeLink
-//     in fsm/internal/codec/decode.go only needs it for speed.
-//  4. Let an update change it: fsm/internal/shortener/linktable/change.go.
-//  5. Decide whether it makes two links differ: isEquivalent and fingerprintKey in
-//     fsm/internal/shortener/urlindex/fingerprint.go, for find_if_exists. A link without the field must keep its
-//     fingerprint.
-//  6. Prove it: the same effects in test/refmodel/links.go and test/refmodel/links_load.go, and random values in
-//     fsm/world_values_test.go and fsm/world_commands_test.go.
-//  7. Accept it: appendCommon, Check, NewLink and Changes in httpapi/internal/shortener/linkjson/decode.go, and
-//     isRequested in httpapi/internal/shortener/links/batch.go.
-//  8. Show it: Link, New and hasOptionalFields in httpapi/internal/shortener/linkjson/encode.go, and the schemas in
-//     httpapi/internal/openapi/openapi.yaml.
-//  9. Add it to the clients: NewLink, LinkChange and Link in httpapi/client/links.go, laterFields in
+//  1. Add the field to Link in fsm/pb/rows.proto, and as an optional field to UpdateLink in fsm/pb/command.proto.
+//     Then run make proto.
+//  2. Name the command set (the version of the log's commands) that introduces the field. Add a constant in
+//     fsm/cmdset, and cases for CreateLink and UpdateLink in Needs in fsm/version.go.
+//  3. Encode the field in AppendLink in fsm/internal/codec/encode.go, which drops any field that it does not know.
+//     Adding the field to decodeLink in fsm/internal/codec/decode.go is optional, and only makes decoding faster.
+//  4. Let an update change the field, in fsm/internal/shortener/linktable/change.go.
+//  5. Decide whether two links that differ in the field are equivalent for find_if_exists, the option that returns
+//     an existing link instead of creating one. If they are not, change isEquivalent and fingerprintKey in
+//     fsm/internal/shortener/urlindex/fingerprint.go. A link without the field must keep its fingerprint, the hash
+//     of its settings.
+//  6. Test the field. Give it the same effects in the reference model, in test/refmodel/links.go and
+//     test/refmodel/links_load.go. Give it random values in fsm/world_values_test.go and
+//     fsm/world_commands_test.go.
+//  7. Accept the field in requests. Change appendCommon, Check, NewLink and Changes in
+//     httpapi/internal/shortener/linkjson/decode.go, and isRequested in httpapi/internal/shortener/links/batch.go.
+//  8. Show the field in responses. Change Link, New and hasOptionalFields in
+//     httpapi/internal/shortener/linkjson/encode.go, and the schemas in httpapi/internal/openapi/openapi.yaml.
+//  9. Add the field to the clients. Change NewLink, LinkChange and Link in httpapi/client/links.go, laterFields in
 //     httpapi/client/history.go, httpapi/typescript/src/types.ts and httpapi/python/src/kgs_client/_types.py.
-//  10. Give users access: flags and output in cmd/kgs/links.go. In httpapi/internal/ui/static: link-fields.js,
-//     link-form.js, link-edit.js, link-details.js, and a label in problem.js.
-//  11. Let it survive an export and an import: cmd/kgs/links_export.go. In httpapi/linkfile: fields.go, draft.go,
-//     ownMembers, origins and hashLink. In cmd/kgs/internal/shortener/importer: overwrite.go and linkOfBackup. In
-//     the web UI: export.js, import-preview.js and import-run.js.
-//  12. Document it: docs/shortener/links.md, docs/shortener/import-export.md, make reference.
+//  10. Add flags and output for the field to cmd/kgs/links.go. For the web UI, in httpapi/internal/ui/static,
+//     change link-fields.js, link-form.js, link-edit.js and link-details.js, and add a label to problem.js.
+//  11. Make the field survive an export and an import. Export it in cmd/kgs/links_export.go. In httpapi/linkfile,
+//     change fields.go, draft.go, ownMembers, origins and hashLink. In cmd/kgs/internal/shortener/importer, change
+//     overwrite.go and linkOfBackup. In the web UI, change export.js, import-preview.js and import-run.js.
+//  12. Document the field in docs/shortener/links.md and docs/shortener/import-export.md, and run make reference.
 //
 // Some cases need more:
 //
-//   - If it decides whether the link redirects, it also needs Unusable in fsm/internal/schema/link.go, a refusal,
-//     and a state in fsm/internal/shortener/lists/filter.go.
-//   - If it changes the redirect, it also needs httpapi/internal/shortener/redirect.
-//   - If bulk updates should set it, it also needs httpapi/internal/shortener/links/bulk_actions.go and
+//   - If the field decides whether the link redirects, change Unusable in fsm/internal/schema/link.go. Also add a
+//     refusal (see package refusal), and a link state in fsm/internal/shortener/lists/filter.go.
+//   - If the field changes the redirect, change httpapi/internal/shortener/redirect.
+//   - If bulk updates should set the field, change httpapi/internal/shortener/links/bulk_actions.go and
 //     httpapi/client/bulk.go.
-//   - If Shlink has the same field, it also needs httpapi/internal/shortener/shlink/shorturls.go.
+//   - If the API of the Shlink shortener has the same field, change httpapi/internal/shortener/shlink/shorturls.go.
 //
 // docs/CONTRIBUTING.md explains command sets, and has the steps for other changes.
 package linktable

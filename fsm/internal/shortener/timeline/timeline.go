@@ -3,9 +3,10 @@
 // and operating systems of the visits by people. Every time zone differs from UTC by a multiple of 15
 // minutes, so the quarters can be added up to the days of any zone.
 //
-// A [Timeline] stays encoded while it is added to other timelines. An [Archive] keeps the latest days in the
-// row of the timeline's owner, such as a link, and earlier days in separate rows. So a link with few visits
-// needs only one row, and adding visits to a busy link never rewrites its whole history.
+// A [Timeline] holds these counts in encoded form, and can be added to another timeline without being decoded
+// first. Each timeline belongs to something that is visited, such as a link. The latest days are stored in that
+// link's own row, and an [Archive] stores the earlier days in separate rows. So a link with few visits needs only
+// one row, and adding visits to a busy link never rewrites its whole history.
 package timeline
 
 import (

@@ -2,9 +2,10 @@
 // for the visits to keys that have no link. The table visit_sums has the sums of the links' visits by tag and by
 // domain.
 //
-// The size of these rows is limited: a row keeps only the latest days and hours, and the most frequent
-// referrers, browsers and systems. From command set 11 on, each row also has a timeline (package timeline),
-// from which a [Report] gets its periods and details.
+// The size of these rows is limited: a row keeps only the latest days and hours, and the most frequent referrers,
+// browsers and systems. From command set 11 on (a version of the log's commands), each row also has a timeline,
+// which counts the visits over time (package timeline). A [Report] reads the timeline to break the visits down by
+// period and by details such as the country.
 //
 // New visits normally wait in a queue, the [Journal]. Once a minute, the leader moves them to the two tables,
 // so that many visits of one link cost only one write. The leader starts earlier when the traffic drops, or

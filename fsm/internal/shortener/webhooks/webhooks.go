@@ -1,10 +1,10 @@
 // Package webhooks keeps the table webhooks: each webhook's settings, its queue of events, and
 // when a failed delivery is retried.
 //
-// It sends nothing. The leader reads the head of a queue with [Events], sends it, and proposes
-// RecordDelivery. After a success, the events leave the queue. After a failure they stay, and
-// the row holds the number of failures and the time of the retry, so a new leader continues
-// where the old one stopped.
+// The package sends nothing itself. The leader reads the first events of a queue with [Events], sends them, and
+// records the outcome with the command RecordDelivery. After a success, the events leave the queue. After a failure
+// they stay, and the row holds the number of failures and the time of the retry, so a new leader continues where
+// the old one stopped.
 package webhooks
 
 import (
