@@ -1,32 +1,41 @@
-// Command kgs runs a node, runs a cluster on one machine to try it, and is the client for a
-// running cluster.
+// Command kgs is the program that users run. It can run a node, start a trial cluster on one machine, and act as the
+// client of a running cluster.
 //
-// A command that only calls the API and prints the answer is in this package, in a file with
-// its name. A command with machinery of its own has a package in internal:
+// A subcommand that only calls the API and prints the answer is in this package, in a file with the subcommand's
+// name. Larger subcommands have their own packages below the folder internal:
 //
-//	serve     a node: its settings, start, reload and stop
-//	dev       a cluster of child processes
-//	backup    'kgs snapshot', and a node's scheduled backups
-//	importer  'kgs links import'
-//	exclude   'kgs keys exclude'
-//	redeem    'kgs codes redeem --from-file'
-//	floor     the question before a floor burns keys
-//	status    'kgs cluster status' and 'kgs cluster clock'
-//	drill     'kgs cluster drill'
-//	bench     load for a running cluster
-//	autotls   a node's certificates from an ACME CA
+//	serve     'kgs serve' starts, reloads and stops a node
+//	dev       'kgs dev' runs a cluster of child processes
+//	backup    'kgs snapshot' saves and restores backups; the package also writes a node's scheduled backups
+//	importer  'kgs links import' creates links from a file
+//	exclude   'kgs keys exclude' keeps a list of keys from being issued
+//	redeem    'kgs codes redeem --from-file' redeems a list of voucher codes
+//	status    'kgs cluster status' and 'kgs cluster clock' show the cluster's health and its clocks
+//	drill     'kgs cluster drill' checks a cluster while an admin makes the leader fail
+//	bench     'kgs bench' puts load on a running cluster
 //
-// All commands build on four packages, each of which may use those below it:
+// All subcommands build on four packages. Each of the four may use the packages that are listed below it:
 //
-//	remote    the connection to a cluster: addresses, token, retries, advice for errors
-//	cli       help, usage errors, exit codes, questions, table or JSON
-//	settings  values from flags, the environment and a file
-//	display   tables, progress bars, the terminal
+//	remote    connects to a cluster, finds the token, and adds advice to errors
+//	cli       prints help, usage errors and confirmation prompts, and chooses exit codes and output formats
+//	settings  reads values from flags, the environment and a file
+//	display   formats tables and progress bars for the terminal
 //
-// The others have one task each: bucket accesses S3, geoip finds countries, traces exports
-// spans, memory divides a node's memory, procs sets its GOMAXPROCS, logqueue buffers its log,
-// nodedir protects a data directory, keyfile reads lists of keys, search finds rare links, and
-// interrupt handles signals. Tests run commands with clitest.
+// The remaining packages have one task each:
+//
+//	autotls    gets a node's TLS certificates from an ACME certificate authority
+//	bucket     stores files in S3
+//	clitest    runs subcommands inside tests
+//	floor      asks an admin to confirm a floor: a key number below which kgs discards all free keys for good
+//	geoip      finds the country of an IP address
+//	interrupt  handles signals
+//	keyfile    reads lists of keys
+//	logqueue   queues a node's log lines, so that a blocked output does not stall the node
+//	memory     divides a node's memory among its caches
+//	nodedir    sets the permissions and the owner of a data directory
+//	procs      sets a node's GOMAXPROCS
+//	search     finds the links that match a filter, even if they are rare
+//	traces     exports tracing spans
 package main
 
 import (

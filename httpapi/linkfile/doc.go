@@ -14,7 +14,7 @@
 //  1. The name of each column says which field of a link the column holds. [Fields] has the general names, and
 //     products.go has those of other shorteners. The caller can assign columns itself with Options.Map. If no name
 //     identifies the column of target URLs, the package takes the only column that contains URLs.
-//  2. The cells of these columns are read into a draft of the link (draft.go).
+//  2. The cells of these columns are parsed into the fields of the link (draft.go).
 //  3. All other cells are checked (judge.go), because some would be dangerous to ignore: a second target URL, for
 //     example, or an expiry date. risks.go lists the names of such columns.
 //
@@ -64,8 +64,9 @@
 //
 // # Skipped columns that restrict a link
 //
-// The name of a column that is not imported may suggest a restriction, which the new link would lack. The row is
-// refused only if its value really restricts the link:
+// A column that is not imported may have a name that suggests a restriction, such as an expiry. The new link would
+// lack that restriction. So the row is refused if its value in that column really restricts the link. The table
+// shows examples, written as "column name: value":
 //
 //	column suggests    row is refused            value is harmless
 //	an expiry          ttl: 3600                 an empty cell, NULL, ttl: 0, End date: never
@@ -143,8 +144,9 @@
 // not imported. A row with another visit limit or other rules therefore gets a new link. The key does not depend on the
 // text of a plain password, on visit counts or on updated_at.
 //
-// A repeated row can thus have the same idempotency key as before, but ask for a different link. The cluster refuses
-// such a row. That happens if one of these differs from the earlier import:
+// The idempotency key therefore does not cover everything in a link. If a row has the same idempotency key as in an
+// earlier import, but asks for a different link, the cluster refuses the row. That happens if one of these has
+// changed since the earlier import:
 //
 //   - the password, the owner, the visit count, the remaining visit limit or updated_at;
 //   - the punctuation at the end of the URL;

@@ -39,8 +39,10 @@ type Options struct {
 	// DomainAt returns the name of the domain that the cluster serves at a host. That may be client.DefaultDomain, or
 	// "" if the cluster does not know the host.
 	//
-	// DomainAt must be set if the import may change existing links. It is used to refuse a row that would change one
-	// link although its short URL names a different link, such as the same key in another domain.
+	// DomainAt must be set if the import may change existing links. The reader uses it to refuse a row that would
+	// change the wrong link. For example, a row has the short URL https://b.example/sale, but the import applies to
+	// the default domain. The row would then change the link "sale" of the default domain, instead of the link at
+	// b.example.
 	DomainAt func(host string) string
 
 	// Restore says that the file lists this cluster's own links, as an export does, and that these links are to be

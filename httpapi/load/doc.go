@@ -3,15 +3,18 @@
 //
 // Programs should not import this package: its names may change in any release.
 //
-// A Run has a number of clients, each with a goroutine and a Worker. In a closed loop, each
-// client sends its next operation as soon as the last one has completed. With a fixed rate,
-// operations have scheduled times, any free client takes the next one, and latency is measured
-// from the scheduled time. So if a server stalls, all operations that had to wait count as
-// slow, not only those in flight. Each run ends after a time, a number of operations, or
-// either.
+// A Run has a number of clients, each with a goroutine and a Worker. By default, each client sends its next
+// operation as soon as its previous operation has completed (a closed loop).
 //
-// Workers define the operations. This package contains those for kgs; another protocol only
-// needs a Connect function.
+// A run can instead have a fixed rate. Each operation then has a scheduled time, and any free client takes the next
+// operation. Latency is measured from the scheduled time. So if a server stalls, all operations that had to wait
+// count as slow, not only the operations in flight.
+//
+// A run ends after a given time or a given number of operations. If both are set, the first limit that is reached
+// ends the run.
+//
+// Workers define the operations. This package contains the workers for kgs. To load a server with another protocol,
+// set Config.Connect to a function that creates your own workers.
 //
 // # The HTTP client
 //

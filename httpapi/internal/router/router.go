@@ -7,12 +7,12 @@
 //  2. The request gets its id, its tracing span and its deadline. The router refuses paths and headers that
 //     are too long.
 //  3. Package access checks the request's token and role, and the rate limit.
-//  4. The router refuses query parameters that are unknown or too long, and package access determines the
-//     domain.
+//  4. The router refuses query parameters that are unknown or too long, and package access determines which domain
+//     of short links the request applies to.
 //  5. The handler runs. An expensive request first waits for its turn (package admission). Actions of admins
 //     go to the audit log.
-//  6. If the handler fails or panics, the router sends an error response: as JSON, as Shlink's JSON, or as a
-//     page for browsers.
+//  6. If the handler fails or panics, the router sends an error response: as JSON, in the format of the Shlink
+//     shortener's API, or as a page for browsers.
 //  7. Metrics and the debug log record the response.
 package router
 

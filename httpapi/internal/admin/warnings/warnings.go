@@ -1,5 +1,5 @@
-// Package warnings lists the problems of a cluster that need an admin's attention (property P13 in
-// docs/testing/README.md).
+// Package warnings lists the problems of a cluster that need an admin's attention. docs/testing/README.md states
+// the guarantee as property P13: every such problem has a warning.
 //
 // [Find] computes the warnings from what the nodes report at this moment. It keeps no history, so a warning
 // appears as soon as its cause does, and disappears as soon as the cause is repaired.

@@ -2,7 +2,8 @@
 //
 //   - [Limit] limits the number of connections, and makes it cheap to set their deadlines.
 //   - [Streams] limits the memory that HTTP/2 requests use.
-//   - [Drain] announces a shutdown. [AwaitBacklog] and [Tracker] let connections finish during the shutdown.
+//   - [Drain] tells long requests that the server is shutting down. [AwaitBacklog] waits until the server has
+//     accepted the connections that the kernel has queued, and [Tracker] lets the open connections finish.
 //
 // The server must use [Tracker.Track] and [WithConn] as its hooks.
 package conns

@@ -1,7 +1,7 @@
-// Package limits keeps one client from using up a node's resources. It limits requests per second ([Rate]), concurrent
-// requests ([Slots]), memory ([Budget]) and the time for password hashes ([Hashing]). The limits are kept in memory,
-// and apply to each node separately. The calling package decides what counts against a limit, and which [Client] is
-// charged.
+// Package limits keeps one client from using up a node's resources. It limits requests per second ([Rate]),
+// concurrent requests ([Slots]), memory ([Budget]) and the time for password hashes ([Hashing]). The limits are
+// kept in memory, and apply to each node separately. The calling package decides what counts against a limit, and
+// which [Client] a request belongs to.
 package limits
 
 import (

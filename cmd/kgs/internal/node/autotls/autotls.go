@@ -11,9 +11,9 @@
 // certmagic manage the certificates, for two reasons: it would write a private key and its certificate
 // separately, and it would keep its backoff in the memory of one node.
 //
-// Each host name has its own backoff after a failure, so a failing name delays no other name. The base URL's
-// name and renewals are ordered first, and a node sends at most 10 orders in 10 seconds. If the ordering node
-// dies, another node takes over after 10 seconds.
+// Each host name has its own backoff after a failure, so a failing name delays no other name. A node first orders
+// renewals and the certificate for the host of the base URL. It sends at most 10 orders in 10 seconds. If the
+// ordering node dies, another node takes over after 10 seconds.
 package autotls
 
 import (

@@ -4,8 +4,9 @@
 // A write to a full pipe blocks, and raft logs from the goroutines that run elections and replication. So
 // without a queue between them and the pipe, a stalled collector would stall the node.
 //
-// The queued lines are lost if the process crashes, or if a second signal ends it at once. A panic writes its
-// stack trace directly to the output, so the process hangs until somebody reads the trace.
+// The queued lines are lost if the process crashes, or if a second stop signal, such as a second Ctrl-C, ends it at
+// once. A panic writes its stack trace directly to the output, so if the output is blocked, the process hangs until
+// somebody reads the trace.
 package logqueue
 
 import (

@@ -1,6 +1,6 @@
-// Package cli holds the conventions that all commands of kgs follow: the layout of the help, usage errors, exit codes,
-// questions, and the choice between a table and JSON. A command prints its data to stdout, and everything else to
-// stderr. An error message takes one line.
+// Package cli holds the conventions that all commands of kgs follow: the layout of the help, usage errors, exit
+// codes, confirmation prompts, and the choice between a table and JSON. A command prints its data to stdout, and
+// everything else to stderr. An error message takes one line.
 package cli
 
 import (
