@@ -27,6 +27,7 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	known := kgs.Run(t, "", strings.Fields(take)...).Want(t, cli.ExitOK).Stdout
 	file := filepath.Join(t.TempDir(), "night.backup")
 	wantRun(t, cli.ExitOK, "keyspace create refunds"+form)
+	wantRun(t, cli.ExitOK, "keyspace update refunds --retired")
 	wantRun(t, cli.ExitOK, "snapshot save "+file)
 	wantRun(t, cli.ExitOK, "snapshot inspect "+file, "orders: count from position", "a restore into another cluster suspends", command)
 
@@ -35,7 +36,7 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	rest := wantRun(t, cli.ExitOK, "snapshot restore "+file)
 	for _, step := range []string{
 		"1. Stop", "pools included", "create it again", "Repeat each", "also those that were only printed", command,
-		"Export all keys of refunds", "Resume refunds", "shortest keys", "kgs keyspace confirm",
+		"Export all keys of refunds", "Resume refunds", "shortest keys", "kgs keyspace confirm", "Start the programs",
 	} {
 		check.Contains(t, rest, step)
 		_, rest, _ = strings.Cut(rest, step)

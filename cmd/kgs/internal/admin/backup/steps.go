@@ -45,8 +45,8 @@ func DisasterSteps(spaces []FloorCost) []string {
 		return []string{create, exclude, confirm}
 	}
 
-	stop := fmt.Sprintf("Stop every program that takes or holds keys of %s, pools included. Start them again only after the last resume.", display.Enumerate(names))
-	return slices.Concat([]string{stop, create, exclude}, resumes, []string{confirm})
+	stop := fmt.Sprintf("Stop every program that takes or holds keys of %s, pools included.", display.Enumerate(names))
+	return slices.Concat([]string{stop, create, exclude}, resumes, []string{confirm, "Start the programs again."})
 }
 
 // exportStep says where the keys in use of a suspended key space can be found.
@@ -59,7 +59,7 @@ func exportStep(space FloorCost) string {
 		step += " First add any missing domain, and restore your newest exports of links. Then include the first column of 'kgs links export --csv'," +
 			" the key of each link that the restore has refused, and the keys that your programs have stored."
 	}
-	return step + " Without a complete list, leave it suspended, and move its users to a new key space of ten billion keys or more."
+	return step + " Without a complete list, leave it suspended, and move its users to a new key space of ten billion keys or more, with an unrelated prefix."
 }
 
 // printDisasterSteps prints the steps after a restore that was a disaster.
@@ -67,7 +67,7 @@ func printDisasterSteps(ctx context.Context, s *remote.Session) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 
-	spaces, err := s.Keyspaces(ctx)
+	spaces, err := s.AllKeyspaces(ctx) // the lost writes may have used a key space that the backup shows as retired
 	if err != nil {
 		fmt.Fprintf(s.Stderr, "warning: cannot tell which key spaces are suspended; 'kgs status' names them: %s\n", display.OneLine(err))
 	}
