@@ -86,8 +86,8 @@
 // # Design decisions
 //
 //   - To recognize a retry, the state machine must remember the answer to each command. So a node numbers its
-//     commands, and each command also says below which number the node has received all answers. The state machine
-//     forgets those answers, and so remembers only commands in flight, not minutes of traffic.
+//     commands within a session, and each command also says below which number the node has received all answers.
+//     The state machine forgets those answers, and so remembers only commands in flight, not minutes of traffic.
 //   - Keys taken with an Idempotency-Key do not come from the buffer. They are leased in the
 //     log entry that stores the answer.
 //   - A node acknowledges a write only after it has applied the write itself, so that the client's next read sees

@@ -76,9 +76,9 @@
 //     loss would leave.
 //   - If a background write finds the disk full, it is retried as long as Options.AwaitRoom returns true. Meanwhile,
 //     Commit blocks once Pebble's write buffers (memtables) are full.
-//   - If a flush or a compaction finally cannot write or sync, the store fails with ErrFailed. It calls
-//     Options.OnFatal, and every later Commit and Flush fails. Reads still work. The store writes nothing more, even
-//     if the disk has space again, so the next Open finds the state as of an earlier Commit.
+//   - If a flush or a compaction cannot sync, or cannot write and is not retried, the store fails with ErrFailed.
+//     It calls Options.OnFatal, and every later Commit and Flush fails. Reads still work. The store writes nothing
+//     more, even if the disk has space again, so the next Open finds the state as of an earlier Commit.
 //   - If a read finds a wrong checksum, the reader gets ErrCorrupt, and the store fails in the same way. [DB.Damage]
 //     reports the error, also after the next Open. If the rows themselves are intact, open the store with
 //     Options.RowsOnly, and call Rewrite to repair it.

@@ -65,8 +65,8 @@
 // # Skipped columns that restrict a link
 //
 // A column that is not imported may have a name that suggests a restriction, such as an expiry. The new link would
-// lack that restriction. So the row is refused if its value in that column really restricts the link. The table
-// shows examples, written as "column name: value":
+// lack that restriction. The row is refused, but only if its value in that column really restricts the link. The
+// table shows examples, written as "column name: value":
 //
 //	column suggests    row is refused            value is harmless
 //	an expiry          ttl: 3600                 an empty cell, NULL, ttl: 0, End date: never

@@ -5,8 +5,9 @@
 // There are three kinds of file:
 //
 //   - In a table, the header names the cells. The package looks for the header in the first 30 rows, and takes the
-//     row with the most known column names. If no row has a known name, it takes the first row that is as wide as
-//     the table. The separator, such as a comma or a tab, is the character that splits the header into its names.
+//     row with the most known column names. If no row has at least two known names, it normally takes the first row
+//     that is as wide as the table. The separator, such as a comma or a tab, is the character that splits the
+//     header into its names.
 //   - In JSON, each object is a row, and the object's members are the cells.
 //   - In any other file, each line is a row with one cell.
 //

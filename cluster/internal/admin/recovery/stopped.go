@@ -10,8 +10,8 @@
 //
 //   - A damaged log is replaced in one step, by a log whose last entry is the recovery command, which burns the
 //     keys (package repair).
-//   - When the repair replaces a missing node.json, it also writes a fence: a mark that keeps the node from
-//     starting.
+//   - When the repair replaces a missing node.json, it writes the new file together with a fence: a mark that keeps
+//     the node from starting.
 //   - The fence is removed last, once the log contains the recovery command.
 //
 // Test: TestP1_AnInterruptedRepairStillBurns in test/cluster/recovery. apart.go explains the corresponding

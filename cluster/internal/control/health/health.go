@@ -19,9 +19,9 @@
 //   - A short election makes no node unhealthy.
 //   - A node is unhealthy while it shuts down, or if the node that reports the status cannot reach it.
 //   - If two followers cannot reach each other, one of the two is unhealthy.
-//   - A node is unhealthy if several disk writes in a row were slow, and the latest took over a second. An election
-//     would wait too long for that node's vote. The node is healthy again after a faster write, or after it has
-//     written nothing for three heartbeat timeouts plus a second.
+//   - A node is unhealthy if several disk writes in a row were slow ([SlowWrite]), and the latest took over a
+//     second. An election would wait too long for that node's vote. The node is healthy again after a write that
+//     takes at most a second, or after it has written nothing for three heartbeat timeouts plus a second.
 package health
 
 import (

@@ -12,9 +12,9 @@
 //
 // A New node becomes Joining if its cluster exists already. The node learns that in one of three ways:
 //
-//   - Its settings name nodes to join.
+//   - Its settings name nodes to join, or its data directory remembers the addresses of members.
 //   - Another initial node answers that the cluster has been formed.
-//   - A member of the cluster dials the node, because the cluster lists a member with the node's id.
+//   - It is an initial node, and a member dials it, because the cluster lists a member with the node's id.
 //
 // A Joining node asks the members to add it, and becomes a Member once they have done so. A New or Joining node also
 // becomes a Member as soon as a leader sends it log entries.

@@ -1,4 +1,4 @@
-// Package membership decides who is a member of the cluster and who may vote. The leader records each change in two
+// Package membership decides who is a member of the cluster and who may vote. The leader records the members in two
 // places: in raft's configuration, and in the replicated table nodes, which has a row for each member.
 //
 // A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only

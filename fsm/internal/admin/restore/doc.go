@@ -49,17 +49,17 @@
 // mark above both the backup's and this cluster's; package burn says how far above. If necessary, the new mark lies
 // in the next tier (the keys of the next length).
 //
-// Below the new mark, the restore burns all positions, whether they were unused, returned by a caller, or leased
-// (reserved by a leader for issuing). Their keys cannot be issued or returned. A burned key can still get a link in
-// three cases:
+// Below the new mark, the restore burns every position that is unused, returned by a caller, or leased (reserved by
+// a leader for issuing). A burned key cannot be issued or returned, but can still get a link in three cases:
 //
 //   - The table held_keys shows that the key was leased, so a caller may hold it (see held.go).
 //   - The caller has a receipt, the signed proof that it was given the key, from before a disaster (see below).
 //   - An admin restores a link with that key.
 //
-// The restore spares one kind of position below the new mark. Each new leader skips some positions at random, and
-// the log shows that nobody received their keys. A restore job leaves these positions unused, unless another
-// cluster with the same key spaces may have issued them (see spare.go).
+// The restore spares some positions below the new mark (see spare.go). Each new leader skips some positions at
+// random, and the log shows that nobody received their keys. A restore job leaves these positions unused, unless
+// they may have been issued outside this log: by lost log entries, or by another cluster with the same key spaces.
+// The restore also spares some unused keys of a small key space that it would otherwise nearly use up.
 //
 // An alias is a key that a user chose for a link. Aliases above the high-water mark stay used. If this cluster has
 // a link that the backup lacks, the restore replaces the link with a tombstone, so its key or alias is burned too.

@@ -1,6 +1,6 @@
 // Package tokens stores access tokens, and authenticates clients. The table tokens has the current tokens, and the
-// table ended_tokens remembers revoked and expired tokens. It also sets the field TokensRequired of the cluster's
-// state.
+// table ended_tokens remembers the latest revoked and expired tokens. The package also sets the field
+// TokensRequired of the cluster's state.
 //
 // An expired token has no effect. It does not count towards the limit Max, and an expired admin token does
 // not count as an admin token. A later Create deletes the expired token's row. Revoking a token deletes its
