@@ -25,7 +25,8 @@ import (
 // lost growth, which a key space with longer keys must inherit before it issues keys.
 func DisasterSteps(spaces []FloorCost) []string {
 	const (
-		create = "If 'kgs keyspace list --all' lacks a key space, create it again with its original settings, but do not use or resume it yet. " +
+		create = "If 'kgs keyspace list --all' lacks a key space, stop its programs, pools included, until you have run 'kgs keyspace confirm' below. " +
+			"Create it again with its original settings, but do not resume it yet. " +
 			"If kgs refuses it as an overlap, add its keys to FILE for each key space that has such keys, or can grow to them."
 		exclude = "Repeat each 'kgs keys exclude' that may be lost."
 		confirm = "If you have created key spaces again, do what their creation has printed, and begin with the shortest keys. " +
