@@ -35,7 +35,7 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	t.Setenv("KGS_ADDR", oneNode(t))
 	rest := wantRun(t, cli.ExitOK, "snapshot restore "+file)
 	for _, step := range []string{
-		"1. Stop", "pools included", "stop its programs", "Create it again", "Repeat each", "also those that were only printed", command,
+		"1. Stop", "pools included", "keep its programs stopped", "Create each", "Repeat each", "without --resume", "also those that were only printed", command,
 		"Export all keys of refunds", "Resume refunds", "shortest keys", "kgs keyspace confirm", "Start the programs",
 	} {
 		check.Contains(t, rest, step)

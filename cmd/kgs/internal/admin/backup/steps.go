@@ -25,11 +25,12 @@ import (
 // lost growth, which a key space with longer keys must inherit before it issues keys.
 func DisasterSteps(spaces []FloorCost) []string {
 	const (
-		create = "If 'kgs keyspace list --all' lacks a key space, stop its programs, pools included, until you have run 'kgs keyspace confirm' below. " +
-			"Create it again with its original settings, but do not resume it yet. " +
+		create = "Run 'kgs keyspace list --all'. For each key space that is missing or suspended, keep its programs stopped, pools included, " +
+			"until you have run 'kgs keyspace confirm' below. Create each missing key space again with its original settings, but do not resume it yet. " +
 			"If kgs refuses it as an overlap, add its keys to FILE for each key space that has such keys, or can grow to them."
-		exclude = "Repeat each 'kgs keys exclude' that may be lost."
-		confirm = "If you have created key spaces again, do what their creation has printed, and begin with the shortest keys. " +
+		exclude = "Repeat each 'kgs keys exclude' that may be lost, but without --resume, because an old file lacks the newer keys."
+		confirm = "For each other suspended key space, such as one that was created again, export all its keys in use to FILE now, " +
+			"and run 'kgs keys exclude FILE --keyspace NAME --resume'. Begin with the shortest keys. " +
 			"Then run 'kgs keyspace confirm'. Until you do, new small key spaces start suspended."
 	)
 
