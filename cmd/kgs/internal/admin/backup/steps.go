@@ -30,7 +30,8 @@ func DisasterSteps(spaces []FloorCost) []string {
 			"If kgs refuses it as an overlap, add its keys to FILE for each key space that has such keys, or can grow to them."
 		exclude = "Repeat each 'kgs keys exclude' that may be lost, but without --resume, because an old file lacks the newer keys."
 		confirm = "For each other suspended key space, such as one that was created again, export all its keys in use to FILE now, " +
-			"and run 'kgs keys exclude FILE --keyspace NAME --resume'. Begin with the shortest keys. " +
+			"also printed ones, and run 'kgs keys exclude FILE --keyspace NAME --resume'. " +
+			"'kgs help keys exclude' names the sources for links and vouchers. Begin with the shortest keys. " +
 			"Then run 'kgs keyspace confirm'. Until you do, new small key spaces start suspended."
 	)
 
