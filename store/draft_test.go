@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -98,4 +99,21 @@ func TestADraftFollowsOneThatWasAbandoned(t *testing.T) {
 		t.Fatal(err)
 	}
 	check.NoError(t, second.Close())
+}
+
+// The store fails while a write is still running. The same process must be able to open the directory again.
+func TestASlowWriteDoesNotKeepAFailedStateOpen(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		fsys := vfs.NewMem()
+		db := openFS(t, fsys)
+		s := db.current.Load()
+		check.Error(t, s.guard(func() error {
+			s.failure.set(errors.New("disk full"))
+			time.Sleep(stuckAfter / 2)
+			return nil
+		}))
+		check.Error(t, db.Close())
+
+		check.NoError(t, openFS(t, fsys).Close())
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -214,14 +215,28 @@ func (s *state) startFlush() (flushed <-chan struct{}, err error) {
 }
 
 // close closes the Pebble instance; all references must have been released. A failed instance
-// in which a writer is stuck cannot be closed. It is abandoned, which is harmless, because its
-// failStopFS blocks all writes.
+// in which a writer is stuck cannot be closed. It is abandoned, which loses no data, because its
+// failStopFS blocks all writes. But this process can then no longer open the directory.
 func (s *state) close() error {
-	if s.failure.Err() != nil && s.inPebble.Load() > 0 {
+	if s.failure.Err() != nil && s.hasStuckWriter() {
 		return nil
 	}
 	if err := s.pdb.Close(); err != nil {
 		return fmt.Errorf("store: close %s: %w", s.dir, err)
 	}
 	return nil
+}
+
+// stuckAfter is how long a write may still run after a failure, before it counts as stuck.
+const stuckAfter = time.Second
+
+// hasStuckWriter reports whether a write stays in Pebble. guard returns as soon as the store fails, so a write
+// that is merely slow may still be running. hasStuckWriter gives that write time to end.
+func (s *state) hasStuckWriter() bool {
+	for start := time.Now(); s.inPebble.Load() > 0; time.Sleep(retryPause) {
+		if time.Since(start) >= stuckAfter {
+			return true
+		}
+	}
+	return false
 }
