@@ -8,7 +8,7 @@ import (
 // EndsLinesWithCR reports whether a text ends its lines with \r alone, as "CSV (Macintosh)" does. The
 // first line end outside quotes decides, because a quoted cell may have line breaks of another kind.
 //
-// A \r in front of a separator counts only if no \n ends a line. For example, awk adds a column to a Windows file as
+// A \r in front of a separator or a space counts only if no \n ends a line. For example, awk adds a column to a Windows file as
 // "url\r,password\n". If that \r ended a line, each link would lose its password.
 func EndsLinesWithCR(start []byte) bool {
 	isQuoted, sawCR := false, false
@@ -19,13 +19,13 @@ func EndsLinesWithCR(start []byte) bool {
 		case isQuoted:
 		case b == '\n':
 			return false
-		case b == '\r' && i+1 < len(start) && !bytes.ContainsAny(start[i+1:i+2], "\r\n,;|\t"):
+		case b == '\r' && i+1 < len(start) && !bytes.ContainsAny(start[i+1:i+2], "\r\n,;|\t "):
 			return true
 		case b == '\r':
 			sawCR = true
 		}
 	}
-	return sawCR || bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0
+	return sawCR && !isQuoted || bytes.IndexByte(start, '\r') >= 0 && bytes.IndexByte(start, '\n') < 0
 }
 
 // WithLF returns the text of r with \n in the place of each \r\n and each other \r.

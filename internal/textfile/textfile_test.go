@@ -31,6 +31,8 @@ func TestDecode(t *testing.T) {
 	for saved, want := range map[string]string{
 		"\ufeffa\r\n\ufeffb\r\n": "a\nb\n",
 		"a\r,b\nc\r,d\n":         "a\r,b\nc\r,d\n",
+		"a\r b\nc\r d\n":         "a\r b\nc\r d\n",
+		"a\r,b\"\nc\r,d\n":       "a\r,b\"\nc\r,d\n",
 		"a\rb\nc\n":              "a\nb\nc\n",
 		"a,b\r,\"c\nd\"\r":       "a,b\n,\"c\nd\"\n",
 		"a\rb\rc\n":              "a\nb\nc\n",
