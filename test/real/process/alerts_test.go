@@ -133,9 +133,20 @@ func scrapeWhen(t *testing.T, c *proc.Cluster, condition func(samples) bool) (s 
 }
 
 func serving(s samples) bool {
-	return s.sum("kgs_ready", "") == s.sum("up", "") &&
-		s.sum("kgs_leading", "") == 1 &&
-		(s.sum("kgs_keys_buffered", "default") > 0 || s.sum("kgs_buffer_target_keys", "default") == 0) // 0 before the first request
+	return s.sum("kgs_ready", "") == s.sum("up", "") && s.leaders() == 1
+}
+
+// leaders counts the leaders, except those that still wait for keys of the key space default. Every new leader waits
+// for a moment. wantAlerts would stretch that moment to alertMinutes, so KgsBufferEmpty would fire.
+func (s samples) leaders() float64 {
+	count := s.sum("kgs_leading", "")
+	for series, target := range s {
+		labels, isTarget := strings.CutPrefix(series, "kgs_buffer_target_keys")
+		if isTarget && strings.Contains(labels, "default") && target > 0 && s["kgs_keys_buffered"+labels] == 0 {
+			count--
+		}
+	}
+	return count
 }
 
 func TestAlerts(t *testing.T) {
@@ -208,7 +219,7 @@ func TestAlertsOfTwoSides(t *testing.T) {
 	}
 
 	split := scrapeWhen(t, c, func(s samples) bool {
-		return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1 && s.sum("kgs_leading", "") == 1
+		return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1 && s.leaders() == 1
 	})
 	for _, n := range c.Nodes {
 		proc.Until(t, time.Minute, func() (bool, string) {

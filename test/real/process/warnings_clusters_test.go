@@ -67,7 +67,7 @@ func TestP13_SeparateClusters(t *testing.T) {
 		awaitText(t, n.Output, "names a node of another cluster")
 	}
 	separate := scrapeWhen(t, c, func(s samples) bool {
-		return s.sum("kgs_other_cluster", "")+s.sum("kgs_ready", "")+s.sum("kgs_leading", "") == 9
+		return s.sum("kgs_other_cluster", "")+s.sum("kgs_ready", "")+s.leaders() == 9
 	})
 
 	admin := newOnCall(t, c, kept, "")
