@@ -77,6 +77,23 @@ func TestVisitsInTheListAndInFiles(t *testing.T) {
 	check.Contains(t, p.download(func() { p.choose("#menu", "Visits by link") }), "\ufeffkey,")
 }
 
+func TestSearchWithALeadingSlash(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	command(t, node, "", "links", "import", tempFile(t, "alias,url\n"+
+		"blog-host,https://myblog.example/\n"+
+		"post,https://go.dev/blog/maps\n"+
+		"tour,https://go.dev/learn\n"+
+		"welcome,https://go.dev/tour/welcome\n"))
+
+	// No link has the key blog, so the slash counts.
+	p := open(t, 1280, node.URL+"/ui/#links?order=key&search=%2Fblog")
+	p.lists("#link-list .short b", "/post")
+
+	p.fill("[name=search]", "/tour")
+	p.lists("#link-list .short b", "/tour|/welcome")
+}
+
 func TestDetailsOfAnImportedLink(t *testing.T) {
 	t.Parallel()
 	node := single(t)

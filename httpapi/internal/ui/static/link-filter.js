@@ -26,12 +26,9 @@ export function showFilter(wanted) {
   const chips = [...params].filter(([name]) => name === "tag" || name in chipLabels).map(chip);
   render($("chips"), chips, chips.length > 0 && button({ className: "plain small", onclick: () => drop(hashWithoutFilter()) }, "Clear all"));
   const { search, domain, state, owner, from, to, order = "newest" } = Object.fromEntries(params);
-  const filter = { search: withoutSlash(search), domain, state, owner, tags: params.getAll("tag"), created_since: midnight(from, 0), created_before: midnight(to, 1) };
+  const filter = { search, domain, state, owner, tags: params.getAll("tag"), created_since: midnight(from, 0), created_before: midnight(to, 1) };
   return { order, filter: Object.fromEntries(Object.entries(filter).filter(([, value]) => value?.length)) };
 }
-
-// The list prints a key as /key, but the slash is no part of it.
-const withoutSlash = (search) => search?.replace(/^\/(?=[\w.-]+$)/, "");
 
 export const hashWithTag = (tag) => hashOf("links", params.has("tag", tag) ? params : [...params, ["tag", tag]]);
 

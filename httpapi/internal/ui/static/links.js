@@ -6,7 +6,7 @@ import { exportLinks } from "./export.js";
 import { count, plural } from "./format.js";
 import { fault } from "./forms.js";
 import { importLinks } from "./import.js";
-import { drawExact, findExact } from "./link-exact.js";
+import { drawExact, findExact, isLikePrintedKey, resolveSlash } from "./link-exact.js";
 import { same } from "./link-fields.js";
 import { hashWithoutFilter, showFilter } from "./link-filter.js";
 import { firstPage, pageSize, readPage, readTotal } from "./link-pages.js";
@@ -34,6 +34,11 @@ const selection = new Selection(draw, reloadAfterAction);
 export async function showLinks({ params, signal }) {
   const wanted = showFilter(params);
   if (wanted.filter.domain !== query?.filter.domain && !created) createIn(wanted.filter.domain);
+  if (isLikePrintedKey(wanted.filter.search)) {
+    query ??= { ...wanted }; // Import and Export need one meanwhile
+    wanted.filter = await resolveSlash(wanted.filter, signal);
+    if (signal.aborted) return;
+  }
   if (!same(wanted, query)) {
     [query, cursors, status] = [wanted, [], "loading"];
     selection.clear();
