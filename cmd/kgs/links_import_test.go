@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -138,6 +140,41 @@ func TestImportTellsRowsApartByAllCells(t *testing.T) {
 	keys("url,Seen\n@,0\n", " --map Seen=visits")
 	links("url,Seen,Clicks\nhttps://a.example/,0,7\n", "import -", cli.ExitServer, "with other values")
 	links("", "export", cli.ExitOK, "exported 5 links")
+}
+
+// A file that lacks the expected short codes gets new keys, and the command prints how to delete only those links.
+func TestP15_TheUndoOfAnImportSparesOtherLinks(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	addr := oneNode(t)
+	links := linksAt(t, addr)
+	undo := func(count int, flag string) (command string) {
+		file := ""
+		for i := range count {
+			file += fmt.Sprintf(`{"url":"https://a.example/%d"}`+"\n", i)
+		}
+
+		got := kgs.Run(t, file, "links", "import", "-", flag, "--addr", addr).Want(t, cli.ExitOK)
+		_, command, _ = strings.Cut(got.Stderr, "exist twice:\n")
+		return strings.TrimSpace(command)
+	}
+
+	// There is nothing to undo if the user wants new keys, or if the links exist.
+	check.Equal(t, undo(2, "--keep-codes=false"), "")
+	published := links("", "export", cli.ExitOK, "exported 2 links")
+	check.Equal(t, undo(2, "--keep-codes"), "")
+
+	// A few keys are in the command.
+	keys, found := strings.CutPrefix(undo(4, "--keep-codes"), "kgs links delete ")
+	if !found {
+		t.Fatalf("got the advice %q, want a command that deletes the new links", keys)
+	}
+	links("", "delete "+keys, cli.ExitOK, "")
+	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
+
+	// Many keys are in a file.
+	path := strings.Trim(strings.TrimPrefix(undo(50, "--keep-codes"), "xargs kgs links delete --addr "+addr+" -- < "), "'")
+	links("", "delete "+string(check.Must(os.ReadFile(path))), cli.ExitOK, "")
+	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
 }
 
 func TestCommandsPrintTheMomentOfADate(t *testing.T) {

@@ -42,7 +42,7 @@ type reporter struct {
 	differing                 int      // refused rows whose link a restore has left as it is
 	newer                     int      // differing rows that have a later change than their link
 	changes                   changes  // of the overwritten links
-	newKeys                   int      // imported links that this run has created under generated keys
+	newKeys                   newKeys  // imported links that this run has created under generated keys
 	last                      string   // place of the last row reported
 	done                      string   // place up to which all rows are imported or refused
 	reserved                  []string // aliases that are reserved words, with their lines
@@ -288,7 +288,7 @@ func (r *reporter) reportLink(row linkfile.Row, result rowResult) {
 		r.overwritten++
 		r.changes.add(nameOf(row), result)
 	case row.Link.Alias == "":
-		r.newKeys++
+		r.newKeys.add(result.link.Name())
 	}
 	r.writeErr = cmp.Or(r.writeErr, r.words.printLink(r, row, result))
 }

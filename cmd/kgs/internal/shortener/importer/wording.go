@@ -63,8 +63,8 @@ func (w importWording) printSummary(r *reporter) {
 		fmt.Fprintf(r.notes, "%d of them existed with other values, and now have those of the file\n", r.overwritten)
 		r.changes.print(r.notes, inSummary)
 	}
-	if w.overwrite && r.newKeys > 0 {
-		fmt.Fprintf(r.notes, "%d of them got new keys: --overwrite only finds a link by the key in its row\n", r.newKeys)
+	if w.overwrite && r.newKeys.count > 0 {
+		fmt.Fprintf(r.notes, "%d of them got new keys: --overwrite only finds a link by the key in its row\n", r.newKeys.count)
 	}
 }
 
