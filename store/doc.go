@@ -116,8 +116,8 @@
 //
 //   - Pebble retries a failed flush immediately and forever. Meanwhile Flush blocks, and so does Commit once the
 //     memtables are full.
-//   - After a failed write to the manifest, Pebble calls Logger.Fatalf, which by default exits the process. If Fatalf
-//     returns, Pebble continues.
+//   - After a failed write to the manifest, Pebble calls its logger's Fatalf, which by default exits the process. If
+//     Fatalf returns, Pebble continues.
 //   - A failed directory sync panics on a background goroutine.
 //   - Pebble syncs the directory entry of a new manifest together with the marker file that refers to the manifest. A
 //     file system that does not order these two writes can keep the marker and lose the manifest.

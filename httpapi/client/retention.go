@@ -11,7 +11,8 @@ const KeepForever = "forever"
 // Retention says how long a cluster keeps a link after it has expired. Then it deletes the link
 // with its statistics.
 type Retention struct {
-	KeepExpired string `json:"keep_expired"` // whole days from "30d", the default; or KeepForever
+	// KeepExpired is a number of whole days from "30d" to "36500d", or KeepForever, which is the default.
+	KeepExpired string `json:"keep_expired"`
 }
 
 const retentionPath = "/v1/cluster/retention"

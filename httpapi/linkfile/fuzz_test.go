@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
-// readRows reads a whole file. The error is that of newEntryReader, or of a
-// JSON document.
+// readRows reads a whole file. It returns the first error of Open or Next, unless that error only says that no rows
+// are left.
 func readRows(file io.Reader, o Options) (r *File, entries []Row, err error) {
 	r, err = Open(file, o)
 	for err == nil {

@@ -28,9 +28,6 @@ type State interface {
 //
 // If rows is a [State], the model continues after its last applied entry. Otherwise that entry
 // has index and term 0.
-//
-// Releases 32b1723 and 122c7a1 declared the parameter as State. Their calls still compile, but
-// code that uses Load as a func(State) must wrap it.
 func Load(rows Rows) (*Model, error) {
 	l := loader{Model: New(), rows: rows}
 	if state, ok := rows.(State); ok {

@@ -10,10 +10,10 @@
 // you which of the steps 2, 3, 5 and 6 are still missing.
 //
 //  1. Add a Code for the refusal to fsm/pb/command.proto, and run make proto.
-//  2. Declare the refusal's text in fsm/errors.go, and nowhere else. For example: ErrLinkLocked =
-//     newRefusal(pb.Code_LINK_LOCKED, "the link is locked").
+//  2. Declare the refusal's text in fsm/errors.go, and nowhere else. For example: ErrLinkPaused =
+//     newRefusal(pb.Code_LINK_PAUSED, "the link is paused").
 //  3. Give the refusal an HTTP status and an error code in httpapi/internal/web/problem/kinds.go. For example:
-//     LinkLocked = kindOf(fsm.ErrLinkLocked, http.StatusConflict, "link_locked"). The text from step 2 becomes the
+//     LinkPaused = kindOf(fsm.ErrLinkPaused, http.StatusNotFound, "link_paused"). The text from step 2 becomes the
 //     title of the HTTP error, unless you add .titled(...). To reuse an existing error code, add a row to
 //     otherErrors in errors.go of that package instead, and skip step 6.
 //  4. Refuse the command with refusal.New, in the package that owns the affected table. Make the same decision in

@@ -2,7 +2,7 @@
 // view of the network (Net.Node), so the network knows who dials whom. Each ordered pair of nodes has a link
 // that a test can cut, heal and delay.
 //
-// Connections are net.Conns with deadlines and a bounded buffer in each direction. As with TCP, and
+// A connection is a net.Conn with deadlines and a bounded buffer in each direction. As with TCP, and
 // unlike net.Pipe, a write returns before the peer has read the data, and blocks when a peer that does
 // not read has filled the buffer.
 //

@@ -1,5 +1,5 @@
-// Package reference keeps the pages in docs/reference equal to what the program says about itself. The tests named
-// TestReferenceOf... generate them, and `make reference` saves them.
+// Package reference keeps the pages in docs/reference equal to what the program says about itself. Tests such as
+// TestReferenceOfErrors generate them, and `make reference` saves them.
 package reference
 
 import (

@@ -22,8 +22,8 @@ import (
 //
 // Formats 2 and 3 may have a last-write file, lastWriteName (last_write.go).
 //
-// The stub is a short text file. Its text must never change, because a build of commit 32b1723 removes dirName if
-// it finds any other text.
+// The stub is a short text file. Its text must never change, because release 0.2.0 removes dirName if it finds any
+// other text.
 const (
 	FileName      = "raft.db"
 	dirName       = "log"

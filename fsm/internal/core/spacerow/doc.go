@@ -26,15 +26,17 @@
 //  7. Accept it: httpapi/internal/core/keys/create.go.
 //  8. Show it: cluster/internal/core/keyrequests/usage.go, httpapi/internal/core/keys/keyspaces.go, and
 //     httpapi/internal/openapi/openapi.yaml.
-//  9. Give users access: httpapi/client/keyspaces.go, laterFields in httpapi/client/history.go,
-//     httpapi/typescript/src/keyspaces.ts, httpapi/python/src/kgs_client/_keyspaces.py and cmd/kgs/keyspace.go.
+//  9. Give users access: httpapi/client/keyspaces.go, httpapi/typescript/src/keyspaces.ts,
+//     httpapi/python/src/kgs_client/_keyspaces.py and cmd/kgs/keyspace.go. For the web UI, in
+//     httpapi/internal/ui/static, change the form in index.html, keyspace-create.js and keyspace-details.js.
 //  10. Document it: docs/keyspaces.md, make reference.
 //
 // Some cases need more:
 //
 //   - If it changes which strings are keys, it also needs a field of Space in fsm/keyspace/space.go, and a line in
 //     Space in fsm/internal/core/spacerow/spacerow.go, in fsm.SetSpace and in formOf in
-//     httpapi/internal/core/keys/growth.go.
+//     httpapi/internal/core/keys/growth.go. Add it to FormOf in cmd/kgs/internal/admin/keyfile/form.go, and to ID in
+//     fsm/internal/core/reported/reported.go. A key space without the setting must keep its ID, which is stored.
 //   - If it can change later, it also needs an optional field of UpdateKeyspace with its case in Needs, Update in
 //     fsm/internal/core/keytable/grow.go, and decodeKeyspaceChange in httpapi/internal/core/keys/keyspaces.go. Read
 //     it from the row of the last tier (a key space has one tier for each key length).

@@ -40,10 +40,12 @@
 //     httpapi/internal/shortener/linkjson/decode.go, and isRequested in httpapi/internal/shortener/links/batch.go.
 //  8. Show the field in responses. Change Link, New and hasOptionalFields in
 //     httpapi/internal/shortener/linkjson/encode.go, and the schemas in httpapi/internal/openapi/openapi.yaml.
-//  9. Add the field to the clients. Change NewLink, LinkChange and Link in httpapi/client/links.go, laterFields in
-//     httpapi/client/history.go, httpapi/typescript/src/types.ts and httpapi/python/src/kgs_client/_types.py.
+//  9. Add the field to the clients. Change NewLink, LinkChange and Link in httpapi/client/links.go, and the types
+//     in httpapi/typescript/src/types.ts and httpapi/python/src/kgs_client/_types.py. Adding the field to
+//     decodePlainLink in httpapi/client/plainlink.go is optional, and only makes decoding faster.
 //  10. Add flags and output for the field to cmd/kgs/links.go. For the web UI, in httpapi/internal/ui/static,
-//     change link-fields.js, link-form.js, link-edit.js and link-details.js, and add a label to problem.js.
+//     change link-fields.js, link-form.js, link-edit.js and link-details.js, and add a label to problem.js. Also add
+//     the field to the list settings in link-undo.js. Otherwise undoing a deletion loses the field.
 //  11. Make the field survive an export and an import. Export it in cmd/kgs/links_export.go. In httpapi/linkfile,
 //     change fields.go, draft.go, ownMembers, origins and hashLink. In cmd/kgs/internal/shortener/importer, change
 //     overwrite.go and linkOfBackup. In the web UI, change export.js, import-preview.js and import-run.js.
