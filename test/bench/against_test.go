@@ -53,8 +53,8 @@ var againstRows = []row{
 	{id: "create-idempotent", what: "link creation with an Idempotency-Key", kgs: "kgs/create/idempotent", by: rate, unit: "links/s"},
 	{id: "batch", what: "links in batches of 1,000", kgs: "new/fill", by: items, unit: "links/s"},
 	{id: "batch-idempotent", what: "batches with an Idempotency-Key", kgs: "new/fill/idempotent", by: perCPU, unit: "links per CPU second"},
-	{id: "import", what: "kgs links import", kgs: "new/import", by: perCPU, unit: "links per CPU second"},
-	{id: "import-export", what: "the same for an export with codes", kgs: "new/import/export", by: perCPU, unit: "links per CPU second"},
+	cpuOfImport("import", "URLs", "new/import"),
+	cpuOfImport("import-export", "codes, tags, visits and dates", "new/import/export"),
 	medianOf("keys-beside-long", "a key beside batches of long keys", "kgs/latency/beside-long"),
 	medianOf("keys-beside-long-follower", "a key through a follower beside 200 such batches/s", "kgs/latency/follower/beside-long"),
 	medianOf("near-0.1ms-5000", "a key through a follower, 0.1 ms away, 5,000/s", "new/near/0/5000"),
@@ -66,6 +66,26 @@ var againstRows = []row{
 
 func medianOf(id, what, cell string) row {
 	return row{id: id, what: "p50 of " + what, kgs: cell, by: p50, unit: "ms", atMost: true}
+}
+
+func cpuOfImport(id, content, cell string) row {
+	return row{
+		id:     id,
+		what:   "CPU of three nodes and the command for an import of " + content,
+		kgs:    cell,
+		by:     serverCPU,
+		unit:   "µs per link",
+		atMost: true,
+	}
+}
+
+// forRow returns the options with which both builds measure a row.
+func (o options) forRow(r row) options {
+	o.isSimultaneous = strings.HasPrefix(r.id, "visits")
+	if r.id == "import-export" {
+		o.fill /= 4 // each of its links costs several times as much as a bare URL
+	}
+	return o
 }
 
 // turnsOf returns how often each build measures a row in one round.
@@ -99,9 +119,8 @@ func TestAgainst(t *testing.T) {
 	for _, r := range chosen {
 		c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == r.kgs })]
 		m, builds := newTaken(nil), []string{thisTree, commit}
-		o.isSimultaneous = strings.HasPrefix(r.id, "visits")
 		for range o.rounds {
-			samples := o.inTurns(t, ctx, c.start, turnsOf(r), binaries[builds[0]], binaries[builds[1]])
+			samples := o.forRow(r).inTurns(t, ctx, c.start, turnsOf(r), binaries[builds[0]], binaries[builds[1]])
 			for i, build := range builds {
 				s := samples[i]
 				fmt.Printf("%-22s %-10s %s\n", c.name, build, s)

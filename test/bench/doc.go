@@ -47,11 +47,14 @@
 //     link for 24 hours. Postgres stores one more row per request in the same statement, with a unique
 //     request id and the new keys. NATS gets a message id, which it remembers for two minutes. Unlike kgs,
 //     neither rival checks that a retry has the same content, and Postgres never deletes its ids.
-//   - Import. kgs links import reads a file of URLs into a new cluster. It remembers each row, so an
+//   - Import. kgs links import reads a file into a new cluster. It remembers each row, so an
 //     interrupted import resumes. Postgres has two standbys, and gets a file that already has the keys. One
 //     transaction runs COPY and stores a unique id of the file, so an interrupted import starts over.
-//     The CPU time includes that of the command or of psql. An export has a quarter as many rows, with
-//     codes of 6 characters, titles, tags, dates and visits.
+//     The CPU time includes that of the command or of psql. The file of import-postgres has only URLs.
+//   - Import of an export. In import-export, both products get the same links, as another shortener would export
+//     them after five years. Each link has a random code of 6 characters, a date and up to two tags, and two in
+//     three have visits. Postgres has indexes on the code, the date, the visits and the tags (GIN) while it loads
+//     the file. Afterwards, the benchmark reads all links from each product, and compares them with the file.
 //   - Vouchers. Each request redeems another code, in random order. Postgres has two standbys.
 //   - Redirects run for 30 s, on new links in a warm cache, with the headers of browsers. The rate includes
 //     the time to store all visits afterwards. In the row of popular links, a hundred links get half of the
@@ -106,8 +109,9 @@
 //     Batches and imports divide FILL links (two million) among twenty turns. They finish their compactions after each,
 //     so only make bench shows a backlog. Redirects take one long turn, so a change of the host's speed can affect
 //     one build alone, and a small difference needs many rounds. COMMIT=HEAD shows the noise of a row.
-//   - The rows batch-idempotent and import of make bench-against count links per CPU second of all three nodes.
-//     Each build imports with its own command, whose CPU time does not count.
+//   - The row batch-idempotent of make bench-against counts links per CPU second of all three nodes.
+//   - The import rows of make bench-against show the CPU time per link of all three nodes and the command together.
+//     Each build imports with its own command. The row import-export has a quarter of FILL links.
 //   - The visits rows of make bench-against count redirects per CPU second of all three nodes. Both builds serve them
 //     at the same time, so these rows show smaller differences than the rates of the redirect rows can.
 //   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.

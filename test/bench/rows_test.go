@@ -29,6 +29,7 @@ var rows = slices.Concat(
 		cpuPerLink("create-idempotent-postgres", "kgs/create/idempotent", "postgres-3/create/idempotent"),
 		cpuPerLink("batch-idempotent-postgres", "new/fill/idempotent", "postgres-3/fill/idempotent"),
 		cpuPerLink("import-postgres", "new/import", "postgres-3/import"),
+		cpuPerLink("import-export", "new/import/export", "postgres-3/import/export"),
 		cpuPerLink("create-nats", "kgs/create/64", "nats/create/64"),
 		cpuPerLink("create-postgres", "kgs/create/64", "postgres-3/create/64"),
 		cpuPerLink("create-64", "kgs/create/64", "etcd/create/64"),

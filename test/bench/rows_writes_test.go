@@ -40,9 +40,9 @@ var writeRows = []row{
 	},
 	{
 		id:    "import-export",
-		what:  "import of an export with codes, titles, tags, dates and visits",
+		what:  "import of an export with codes, tags, visits and dates",
 		kgs:   "new/import/export",
-		rival: "new/import",
+		rival: "postgres-3/import/export",
 		by:    items,
 		unit:  "links/s",
 		limit: true,

@@ -27,7 +27,7 @@ var summaryRows = []struct{ id, what, rival string }{
 	{"create-idempotent-nats", "New links, safe to retry", "NATS"},
 	{"create-idempotent-postgres", "New links, safe to retry", "Postgres"},
 	{"batch-idempotent-postgres", "1,000 new links per request, safe to retry", "Postgres"},
-	{"import-postgres", "Import of a file, safe to retry", "Postgres COPY"},
+	{"import-export", "Import with codes, tags, visits and dates", "Postgres COPY"},
 	{"create-64", "New links", "etcd"},
 	{"redeem-postgres", "Redeemed vouchers", "Postgres"},
 	{"redirect", "Redirects, mostly of popular links", "empty handler"},
