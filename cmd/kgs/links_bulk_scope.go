@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"strings"
 
@@ -49,7 +50,13 @@ func (b *bulkCommand) checkKeys(ctx context.Context, s *remote.Session) error {
 		return nil
 	}
 
-	// The count also lacks the links that need no change.
+	// The count also lacks the links that need no change. But every link lacks a random tag, so a second dry run
+	// counts them all. That spares a repeated command a request for each key.
+	all, err := s.UpdateLinks(ctx, client.Bulk{LinkFilter: b.LinkFilter, DryRun: true}, client.BulkChange{AddTags: []string{rand.Text()}})
+	if err != nil || all.Count+all.Failed+all.Skipped == len(*b.Keys) {
+		return err
+	}
+
 	var missing []string
 	for _, key := range *b.Keys {
 		_, err := s.GetLink(ctx, key)
