@@ -171,7 +171,7 @@ bench-growth: ## curves over links, nodes, clients, used keys, aliases, exclusio
 bench-aged: ## the tables of docs/benchmarks.md: LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP
 	export KGS_BENCH_AGED=1 KGS_BENCH_DAYS='$(DAYS)'; $(BENCH) -run TestAged
 
-bench-large: ## joins, a failover and a restore with LINKS (50000000) links, which stay in bin/large; some steps: ONLY=REGEXP
+bench-large: ## joins, a failover, and restores into the same and a new cluster, with LINKS (50000000) links, which stay in bin/large; some steps: ONLY=REGEXP
 	export KGS_BENCH_LARGE=1; $(BENCH) -run '^TestLarge$$'
 
 bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -20,6 +19,8 @@ const largeMemory = 2048 // MiB
 // TestLarge implements make bench-large. It prints a table of docs/benchmarks.md. It fails if a
 // request fails, a link is wrong, a node exceeds its memory budget, or a node needs a snapshot
 // except to join.
+//
+// Two nodes always join. ONLY selects among the other steps: kill, restore, find and restore-new.
 func TestLarge(t *testing.T) {
 	setting(t, "KGS_BENCH_LARGE")
 	o := options{links: 50_000_000}
@@ -41,11 +42,17 @@ func TestLarge(t *testing.T) {
 	if o.only.MatchString("kill") {
 		l.killLeader()
 	}
+	if o.only.MatchString("restore") || o.only.MatchString("restore-new") {
+		l.backUp()
+	}
 	if o.only.MatchString("restore") {
-		l.backUpAndRestore()
+		l.restoreInPlace()
 	}
 	if o.only.MatchString("find") {
 		l.step("Build the index of `find_if_exists`", l.indexURLs)
+	}
+	if o.only.MatchString("restore-new") {
+		l.restoreIntoNewCluster()
 	}
 
 	fmt.Println()
@@ -65,7 +72,7 @@ type large struct {
 func (l *large) startCopy(r *Result) {
 	filled, sample := l.filledNode()
 	l.sample = sample
-	for _, link := range sample[1:] { // backUpAndRestore deletes the first one
+	for _, link := range sample[1:] { // restoreInPlace deletes the first one
 		l.must(l.past.lasting.Add(link.Key))
 	}
 
@@ -145,17 +152,18 @@ func (l *large) killLeader() {
 	l.check("the failover")
 }
 
-func (l *large) backUpAndRestore() {
+func (l *large) backUp() {
 	l.step("Back up", func() { l.command("snapshot", "save", l.backup) })
 	l.remark("The backup has %s GB.", figure(l.gigabytes(l.backup)))
+}
 
+func (l *large) restoreInPlace() {
 	// Without this, the sample would also pass after a restore that does nothing.
 	l.command("links", "delete", l.sample[0].Key)
 	l.step("Restore", func() {
 		l.command("snapshot", "restore", l.backup, "--yes")
 		l.awaitSums()
 	})
-	l.must(os.Remove(l.backup))
 }
 
 // indexURLs asks for an existing link until the cluster finds it. It asks rarely, as a person
