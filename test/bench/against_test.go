@@ -130,6 +130,7 @@ func TestAgainst(t *testing.T) {
 		}
 		r.kgs = thisTree
 		r.rival = commit
+		r.inTurns = true
 		r.target = 1 - tolerance
 		if r.atMost {
 			r.target = 1 + tolerance

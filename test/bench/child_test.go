@@ -155,6 +155,7 @@ func runAs(cmd *exec.Cmd, name string) error {
 		return err
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uid, Gid: gid}}
+	cmd.Env = append(cmd.Environ(), "HOME=") // or Postgres would look for certificates in root's home, and fail
 	return nil
 }
 

@@ -3,7 +3,7 @@
 //	make bench          the table; ROUNDS, SECONDS, LINKS and FILL change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
 //	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
-//	make bench-large    joins, a failover, a backup and its restore with 50 million links
+//	make bench-large    joins, a failover, a backup, and its restore into the same and a new cluster, with 50 million links
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
 //	make bench-breadth  the CPU time of each operation that users call, through each interface, at two sizes
 //	make bench-overload one, three and ten times the capacity of each kind of request
@@ -20,17 +20,21 @@
 // with this many requests in flight, not that at a given rate.
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
-// order. Each row shows the round with the median ratio, because noise on the machine affects both
-// sides of a ratio. A target within the range of the rounds is "undecided". CPU is the time that all servers together
-// need per key, link or redirect. A round in which the rival fails a request does not count for its row,
-// which has no result unless most rounds count.
+// order. A row shows the median of each cell over the rounds, so a cell has the same figure in all rows. The row's
+// ratio is that of the two medians, and its range covers the ratios of the single rounds. A target within that range
+// is "undecided". CPU is the time that all servers together need per key, link or redirect. A round in which the
+// rival fails a request counts neither for the rival's median nor for the range. The row has no result unless most
+// rounds count.
+//
+// make bench ONLY=summary measures the rows of docs/benchmarks.md, and writes summary.md and summary.svg. The
+// summary starts with the replicated peers, with and without TLS. Unreplicated peers and upper limits follow.
 //
 // # The main rows
 //
 // For rates, 64 clients use the leader, and each waits for its answer. Batches of keys have 16 clients, and
 // those of links 8. The generator has minimal parsers for HTTP and Redis, and checks each answer. Rates
 // include deferred work, such as compactions, checkpoints and refills of the buffer. kgs has its default
-// settings, without TLS or tokens. Rivals in Go get GOGC=800, the most that kgs uses.
+// settings, and uses TLS and tokens only in the -tls rows. Rivals in Go get GOGC=800, the most that kgs uses.
 //   - The empty handler returns a constant, with the same HTTP libraries as kgs. It is an upper limit, not a
 //     rival.
 //   - Keys. kgs and the sequence answer from memory. Batches come as text. Redis 7 pops keys from a list, and
@@ -47,6 +51,10 @@
 //     link for 24 hours. Postgres stores one more row per request in the same statement, with a unique
 //     request id and the new keys. NATS gets a message id, which it remembers for two minutes. Unlike kgs,
 //     neither rival checks that a retry has the same content, and Postgres never deletes its ids.
+//   - TLS. In the -tls rows, every product has three copies, and uses TLS to its clients and between its servers.
+//     kgs requires a token, and the rivals a password. Redis waits for a replica, and new links and redemptions are
+//     safe to retry. All clusters start empty. Connections stay open, so handshakes and logins do not count. Before it
+//     measures, the benchmark checks that each product uses TLS, and refuses a client without the token or password.
 //   - Import. kgs links import reads a file into a new cluster. It remembers each row, so an
 //     interrupted import resumes. Postgres has two standbys, and gets a file that already has the keys. One
 //     transaction runs COPY and stores a unique id of the file, so an interrupted import starts over.
@@ -106,6 +114,7 @@
 //   - make bench-overload fails if useful throughput drops by a fifth, a node needs 1 GiB, an election
 //     happens or a bystander's redirect fails. Its storm- rows are TestP9_Storms in test/real/clients.
 //   - In make bench-against, both builds have a cluster during a round, and take eight turns of SECONDS each.
+//     A row shows the round with the median ratio, because noise on the machine affects both builds.
 //     Batches and imports divide FILL links (two million) among twenty turns. They finish their compactions after each,
 //     so only make bench shows a backlog. Redirects take one long turn, so a change of the host's speed can affect
 //     one build alone, and a small difference needs many rounds. COMMIT=HEAD shows the noise of a row.
@@ -115,6 +124,8 @@
 //   - The visits rows of make bench-against count redirects per CPU second of all three nodes. Both builds serve them
 //     at the same time, so these rows show smaller differences than the rates of the redirect rows can.
 //   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.
+//   - The last step of make bench-large kills all nodes, deletes their data, and restores the backup into three
+//     uninitialized nodes. As after a real loss, no client runs meanwhile. Both restores count until all lists answer.
 //   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates FILL links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects.

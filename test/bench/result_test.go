@@ -46,8 +46,8 @@ type Row struct {
 	Kgs         string    `json:"kgs"`
 	Rival       string    `json:"rival,omitempty"`
 	Unit        string    `json:"unit"`
-	KgsFigure   float64   `json:"kgs_figure"`             // of the round with the median ratio, or the median if there is no rival
-	RivalFigure float64   `json:"rival_figure,omitempty"` // of the same round
+	KgsFigure   float64   `json:"kgs_figure"`             // the median of the rounds, but see showMedianRound
+	RivalFigure float64   `json:"rival_figure,omitempty"` // the same for the rival
 	Ratio       float64   `json:"ratio,omitempty"`        // KgsFigure divided by RivalFigure
 	Ratios      []float64 `json:"ratios,omitempty"`
 	Rounds      int       `json:"rounds"`
@@ -71,12 +71,18 @@ type Row struct {
 // ByRatio reports whether the target is for the ratio, not for the figure.
 func (r Row) ByRatio() bool { return r.Rival != "" && !r.Absolute }
 
-// showMedianRound sets the ratios of all rounds, and the figures of the round with the median ratio. Of two
-// rounds in the middle, it takes the one that is worse for kgs.
-func (r *Row) showMedianRound(own, other []float64) {
+func ratiosOf(own, other []float64) (ratios []float64) {
 	for round := range own {
-		r.Ratios = append(r.Ratios, own[round]/other[round])
+		ratios = append(ratios, own[round]/other[round])
 	}
+	return ratios
+}
+
+// showMedianRound sets the ratios of all rounds, and the figures of the round with the median ratio. Of two
+// rounds in the middle, it takes the one that is worse for kgs. It suits a row whose two sides take turns, and
+// appear in no other row.
+func (r *Row) showMedianRound(own, other []float64) {
+	r.Ratios = ratiosOf(own, other)
 
 	middle := (len(own) - 1) / 2
 	if r.AtMost {

@@ -51,7 +51,7 @@ var keyRows = []row{
 		id:    "keys-tls",
 		what:  "one key per request, with TLS and tokens",
 		kgs:   "kgs-tls/keys/64",
-		rival: "kgs/keys/64",
+		rival: "redis-tls/keys/64",
 		by:    rate,
 		unit:  "keys/s",
 		limit: true,

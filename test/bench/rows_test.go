@@ -13,6 +13,7 @@ type row struct {
 	limit      bool // there is no target: the row is for comparison
 	absolute   bool // the target is a figure, although there is a rival
 	percentile int  // if not 0, only this percentile of all measurements counts
+	inTurns    bool // both sides take turns within a round, so the row shows the round with the median ratio
 }
 
 // rows are the rows of the table.

@@ -13,13 +13,18 @@ var standbysOf = map[string][]string{}
 
 // startPostgresTrio starts a primary and two standbys. A commit waits until one standby has synced it, so it
 // is on two of three disks, like a link in kgs.
-func startPostgresTrio(t *testing.T) (string, error) {
-	at, err := startPostgres(t, 0)
+func startPostgresTrio(t *testing.T, c *credentials) (string, error) {
+	access, err := newPgAccess(c)
+	if err != nil {
+		return "", err
+	}
+
+	at, err := startPostgres(t, access, 0)
 	if err != nil {
 		return "", err
 	}
 	for range 2 {
-		standby, err := runPostgres(t, "pg_basebackup", "--dbname", at, "--write-recovery-conf", "--checkpoint", "fast")
+		standby, err := runPostgres(t, access, "pg_basebackup", "--dbname", at, "--write-recovery-conf", "--checkpoint", "fast")
 		if err != nil {
 			return "", err
 		}
@@ -38,5 +43,9 @@ func startPostgresTrio(t *testing.T) (string, error) {
 		err := db.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'`).Scan(&n)
 		return n == 2, fmt.Sprintf("%d standbys in the quorum: %v", n, err)
 	})
+
+	if c != nil {
+		return at, verifyProtectedPostgres(t.Context(), at)
+	}
 	return at, nil
 }

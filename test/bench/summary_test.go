@@ -2,8 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"html"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,53 +12,97 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// summaryRows are for people who choose a product, so they have no targets. ONLY=summary selects them.
-var summaryRows = []struct{ id, what, rival string }{
-	{"keys-redis", "One key per request, at the leader", "Redis"},
-	{"keys-replicas", "One key per request, at the leader", "Redis with replicas"},
-	{"keys-replicas-follower", "One key per request, through a follower", "Redis with replicas"},
-	{"keys-nextval", "One key per request, at the leader", "Postgres sequence"},
-	{"keys-1000", "1,000 keys per request", "Redis"},
-	{"keys-replicas-1000", "1,000 keys per request", "Redis with replicas"},
-	{"keys-replicas-1000-follower", "1,000 keys per request, through a follower", "Redis with replicas"},
-	{"keys-long", "1,000 keys of 13 characters per request", "Redis"},
-	{"create-idempotent-nats", "New links, safe to retry", "NATS"},
-	{"create-idempotent-postgres", "New links, safe to retry", "Postgres"},
-	{"batch-idempotent-postgres", "1,000 new links per request, safe to retry", "Postgres"},
-	{"import-export", "Import with codes, tags, visits and dates", "Postgres COPY"},
-	{"create-64", "New links", "etcd"},
-	{"redeem-postgres", "Redeemed vouchers", "Postgres"},
-	{"redirect", "Redirects, mostly of popular links", "empty handler"},
-	{"redirect-uniform", "Redirects, evenly of all links", "empty handler"},
-	{"latency-follower-p50", "A key through a follower, median", "Postgres sequence"},
-	{"latency-bulk-follower-p50", "Bulk load: a key through a follower, median", "Postgres sequence"},
-	{"silent", "Pause after the leader goes silent", "etcd"},
-	{"sick-disk", "Pause after the leader's disk gets slow", "etcd"},
-	{"kill", "Pause after kill -9, with all links", ""},
+// summarySections are for people who choose a product, so their rows have no targets. Peers that keep three
+// copies, as kgs does, come first. ONLY=summary selects all these rows.
+var summarySections = []struct {
+	title string
+	rows  []summaryRow
+}{
+	{"Replicated peers, with TLS and passwords", []summaryRow{
+		{"keys-tls", "One key per request, at the leader", "Redis with replicas"},
+		{"create-tls", "New links, safe to retry", "Postgres with standbys"},
+		{"create-tls-nats", "New links, safe to retry", "NATS"},
+		{"redeem-tls", "Redeemed vouchers, safe to retry", "Postgres with standbys"},
+	}},
+	{"Replicated peers, without TLS", []summaryRow{
+		{"keys-replicas", "One key per request, at the leader", "Redis with replicas"},
+		{"keys-replicas-follower", "One key per request, through a follower", "Redis with replicas"},
+		{"keys-replicas-1000", "1,000 keys per request, at the leader", "Redis with replicas"},
+		{"keys-replicas-1000-follower", "1,000 keys per request, through a follower", "Redis with replicas"},
+		{"create-idempotent-postgres", "New links, safe to retry", "Postgres with standbys"},
+		{"create-idempotent-nats", "New links, safe to retry", "NATS"},
+		{"create-64", "New links, not safe to retry", "etcd"},
+		{"batch-idempotent-postgres", "1,000 new links per request, safe to retry", "Postgres with standbys"},
+		{"import-export", "Import with codes, tags, visits and dates", "Postgres with standbys"},
+		{"redeem-postgres", "Redeemed vouchers, not safe to retry", "Postgres with standbys"},
+		{"latency-bulk-follower-p50", "Bulk load: a key through a follower, median", "Postgres with standbys"},
+		{"silent", "Pause after the leader goes silent", "etcd"},
+		{"sick-disk", "Pause after the leader's disk gets slow", "etcd"},
+		{"kill", "Pause after kill -9, with all links", ""},
+	}},
+	{"Unreplicated peers, without TLS", []summaryRow{
+		{"keys-redis", "One key per request, at the leader", "one Redis"},
+		{"keys-nextval", "One key per request, at the leader", "one Postgres sequence"},
+		{"keys-1000", "1,000 keys per request, at the leader", "one Redis"},
+		{"keys-long", "1,000 keys of 13 characters per request", "one Redis"},
+		{"latency-follower-p50", "A key through a follower, median", "one Postgres sequence"},
+	}},
+	{"Upper limits, without TLS", []summaryRow{
+		{"redirect", "Redirects, mostly of popular links", "empty handler"},
+		{"redirect-uniform", "Redirects, evenly of all links", "empty handler"},
+	}},
+}
+
+// summaryRow gives a row of the full table its words in the summary.
+type summaryRow struct{ id, what, rival string }
+
+func summaryRows() (all []summaryRow) {
+	for _, section := range summarySections {
+		all = append(all, section.rows...)
+	}
+	return all
 }
 
 func summaryPattern() string {
 	var ids []string
-	for _, s := range summaryRows {
+	for _, s := range summaryRows() {
 		ids = append(ids, s.id)
 	}
 	return "^(" + strings.Join(ids, "|") + ")$"
 }
 
-// summary returns the measured ones of summaryRows. It only rounds, so each ratio is that of the full table.
-func (r *Result) summary() (rows []Row) {
-	for _, s := range summaryRows {
-		i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.ID == s.id && row.Skipped == "" })
-		if i < 0 {
-			continue
+// summary returns the sections that have measured rows. It only rounds, so each ratio is that of the full table.
+func (r *Result) summary() (sections []rowGroup) {
+	for _, section := range summarySections {
+		var measured []Row
+		for _, s := range section.rows {
+			if row, ok := r.measured(s.id); ok {
+				measured = append(measured, s.shorten(row))
+			}
 		}
-		row := r.Rows[i]
-		row.What, row.Rival = s.what, s.rival
-		row.KgsFigure, row.RivalFigure = rounded(row.KgsFigure, 3), rounded(row.RivalFigure, 3)
-		row.Ratio = rounded(row.Ratio, 2)
-		rows = append(rows, row)
+
+		if len(measured) > 0 {
+			sections = append(sections, rowGroup{section.title, measured})
+		}
 	}
-	return rows
+	return sections
+}
+
+func (r *Result) measured(id string) (row Row, ok bool) {
+	i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.ID == id && row.Skipped == "" })
+	if i < 0 {
+		return Row{}, false
+	}
+	return r.Rows[i], true
+}
+
+func (s summaryRow) shorten(row Row) Row {
+	row.What = s.what
+	row.Rival = s.rival
+	row.KgsFigure = rounded(row.KgsFigure, 3)
+	row.RivalFigure = rounded(row.RivalFigure, 3)
+	row.Ratio = rounded(row.Ratio, 2)
+	return row
 }
 
 func rounded(n float64, digits int) float64 {
@@ -68,12 +110,15 @@ func rounded(n float64, digits int) float64 {
 	return n
 }
 
-func summaryTables(rows []Row) string {
-	var tables []string
-	for _, g := range byDirection(rows) {
-		tables = append(tables, summaryTable(g))
+func summaryTables(sections []rowGroup) string {
+	var paragraphs []string
+	for _, section := range sections {
+		paragraphs = append(paragraphs, "### "+section.title+"\n")
+		for _, g := range byDirection(section.rows) {
+			paragraphs = append(paragraphs, summaryTable(g))
+		}
 	}
-	return strings.Join(tables, "\n")
+	return strings.Join(paragraphs, "\n")
 }
 
 func summaryTable(g rowGroup) string {
@@ -105,51 +150,16 @@ func (r Row) rangeText() string {
 	return fmt.Sprintf(" (%s–%s)", figure(rounded(slices.Min(r.Ratios), 2)), figure(rounded(slices.Max(r.Ratios), 2)))
 }
 
-// summaryChart draws a bar for each ratio, as SVG. The scale is logarithmic, so a loss looks as large as the same gain.
-func summaryChart(rows []Row) string {
-	const axis, longest, top, step = 620, 130, 36, 24 // pixels
-	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Ratio == 0 })
-	widest, height := 1.0, top+step*len(rows)+8
-	for _, r := range rows {
-		widest = max(widest, math.Abs(math.Log(r.Ratio)))
-	}
-	var svg strings.Builder
-	text := func(x float64, y int, anchor, words string) {
-		fmt.Fprintf(&svg, `<text x="%.0f" y="%d" text-anchor="%s">%s</text>`+"\n", x, y, anchor, html.EscapeString(words))
-	}
-	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 800 %d" font-family="sans-serif" font-size="13" fill="#222">`+"\n", height)
-	svg.WriteString(`<rect width="100%" height="100%" fill="#fff"/>` + "\n")
-	text(axis-8, 20, "end", "kgs is slower")
-	text(axis+8, 20, "start", "kgs is faster")
-	for i, r := range rows {
-		y, speedup := top+i*step, r.Ratio
-		if r.AtMost {
-			speedup = 1 / speedup
-		}
-		width := longest * math.Abs(math.Log(speedup)) / widest
-		left, label, anchor, color := float64(axis), axis+width+6, "start", "#2166ac"
-		if speedup < 1 {
-			left = axis - width
-			label = axis - width - 6
-			anchor = "end"
-			color = "#d6604d"
-		}
-		text(12, y+13, "start", r.What)
-		text(320, y+13, "start", r.Rival)
-		fmt.Fprintf(&svg, `<rect x="%.0f" y="%d" width="%.0f" height="16" fill="%s"/>`+"\n", left, y, width, color)
-		text(label, y+13, anchor, fmt.Sprintf("%.1f×", max(speedup, 1/speedup)))
-	}
-	fmt.Fprintf(&svg, `<path d="M%d 8V%d" stroke="#222"/>`+"\n</svg>\n", axis, height-8)
-	return svg.String()
-}
-
-// saveSummary writes the tables and the chart of summaryRows.
+// saveSummary writes the tables and the chart of summarySections.
 func (r *Result) saveSummary(t *testing.T) {
-	rows := r.summary()
-	if missing := len(summaryRows) - len(rows); missing > 0 {
-		t.Errorf("the summary lacks %d rows; the table above says why they were skipped", missing)
+	for _, s := range summaryRows() {
+		if _, ok := r.measured(s.id); !ok {
+			t.Errorf("the summary lacks the row %s; the table above says why it was skipped", s.id)
+		}
 	}
-	for name, content := range map[string]string{"summary.md": r.heading() + summaryTables(rows), "summary.svg": summaryChart(rows)} {
+
+	sections := r.summary()
+	for name, content := range map[string]string{"summary.md": r.heading() + summaryTables(sections), "summary.svg": summaryChart(sections)} {
 		if err := os.WriteFile(filepath.Join(resultDir(t), name), []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -157,7 +167,7 @@ func (r *Result) saveSummary(t *testing.T) {
 }
 
 func TestSummary(t *testing.T) {
-	for _, s := range summaryRows {
+	for _, s := range summaryRows() {
 		if !slices.ContainsFunc(rows, func(r row) bool { return r.id == s.id && (r.rival == "") == (s.rival == "") }) {
 			t.Errorf("no row fits %s", s.id)
 		}
@@ -174,18 +184,36 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-// The medians of the two cells are 200 and 400, so their quotient differs from the median of the ratios.
-func TestBothTablesShowTheRoundWithTheMedianRatio(t *testing.T) {
-	r := rows[slices.IndexFunc(rows, func(r row) bool { return r.id == "keys-redis" })]
+// Against Redis, the last round has the median ratio, and against the sequence the first.
+func TestACellHasOneFigureInAllRows(t *testing.T) {
 	m := newTaken(nil)
-	m.samples[r.kgs] = []sample{{r.by: 100}, {r.by: 200}, {r.by: 300}}
-	m.samples[r.rival] = []sample{{r.by: 125}, {r.by: 500}, {r.by: 400}}
-	result := Result{Rows: []Row{m.row(r)}}
+	m.samples["kgs/keys/64"] = []sample{{rate: 100}, {rate: 200}, {rate: 300}}
+	m.samples["redis/keys/64"] = []sample{{rate: 125}, {rate: 500}, {rate: 400}}
+	m.samples["postgres/nextval/64"] = []sample{{rate: 50}, {rate: 200}, {rate: 100}}
+
+	var result Result
+	for _, r := range rows {
+		if r.id == "keys-redis" || r.id == "keys-nextval" {
+			result.Rows = append(result.Rows, m.row(r))
+		}
+	}
 
 	var full strings.Builder
 	result.print(&full)
-	check.Contains(t, full.String(), "| 0.75 (0.4 to 0.8) |")
-	check.Contains(t, summaryTables(result.summary()), "| 300 keys/s | Redis | 400 | 0.75 (0.4–0.8) |")
+	check.Contains(t, full.String(), "| 0.5 (0.4 to 0.8) |")
+	check.Contains(t, summaryTables(result.summary()),
+		"| 200 keys/s | one Redis | 400 | 0.5 (0.4–0.8) |",
+		"| 200 keys/s | one Postgres sequence | 100 | 2 (1–3) |")
+}
+
+func TestReplicatedPeersComeFirst(t *testing.T) {
+	result := Result{Rows: []Row{{ID: "keys-redis", Ratio: 1}, {ID: "keys-replicas", Ratio: 2}}}
+
+	for _, text := range []string{summaryTables(result.summary()), summaryChart(result.summary())} {
+		replicated, unreplicated, _ := strings.Cut(text, "Unreplicated peers")
+		check.Contains(t, replicated, "Replicated peers", "Redis with replicas")
+		check.Contains(t, unreplicated, "one Redis")
+	}
 }
 
 func TestOfTwoMiddleRoundsTheWorseIsShown(t *testing.T) {
@@ -199,7 +227,7 @@ func TestOfTwoMiddleRoundsTheWorseIsShown(t *testing.T) {
 func TestRowsInWhichLessIsBetterStandApart(t *testing.T) {
 	result := Result{Rows: []Row{
 		{ID: "kill", Unit: "ms", KgsFigure: 117, AtMost: true},
-		{ID: "redirect", Unit: "requests/s", KgsFigure: 900},
+		{ID: "keys-replicas", Unit: "requests/s", KgsFigure: 900},
 	}}
 	var full strings.Builder
 	result.print(&full)
