@@ -2930,7 +2930,7 @@ components:
         bots: {type: integer, format: int64, description: 'The visits of bots.'}
         last_visit: {$ref: '#/components/schemas/Time'}
         days: {type: array, items: Day}
-        referrers: {type: array, items: Name, description: 'The hosts of the referring pages. At most 64; frequent ones displace rare ones, whose visits count as other.'}
+        referrers: {type: array, items: Name, description: 'The hosts of the referring pages. At most 128; frequent ones displace rare ones, whose visits count as other.'}
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
         countries: &visitCountries {type: array, items: Name, description: 'Codes of ISO 3166-1 and `unknown`, most frequent first, without bots. There are none until a node with `--geoip` has found a country.'}
