@@ -204,11 +204,12 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver repeats the lookup for each member whose host name did not resolve. If the name still does not resolve,
-// it marks the member as stopped, because Kubernetes and Compose drop the name of a stopped container.
+// trustResolver decides whether members whose host names did not resolve have stopped. Kubernetes and Compose drop
+// the name of a stopped container. So trustResolver looks up each such name again, and marks the member as stopped if
+// the name still does not resolve.
 //
-// A DNS resolver that is down, or belongs to another network, would not know running members either. So trustResolver
-// first tests the resolver, and returns an error if the resolver cannot find knownHost (--known-host).
+// That conclusion is wrong if the DNS resolver is down, or belongs to another network. So trustResolver first looks
+// up knownHost (--known-host), a name that must resolve, and returns an error if that lookup fails.
 func (v survivorView) trustResolver(ctx context.Context, web *http.Client, knownHost string, within time.Duration) error {
 	lookup, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -375,9 +376,9 @@ func hostOf(addr string) string {
 	return u.Host
 }
 
-// isAbsent reports whether err, an error of connect, means that no host or process is at the address: the connection
-// was refused or timed out, or the host is down or unreachable. Other errors leave the question open, for example if
-// this machine has no network, or cannot resolve the host name.
+// isAbsent reports whether a failed dial shows that no host or process is at the address: the connection was refused
+// or timed out, or the host is down or unreachable. Other errors prove nothing about the address, for example if this
+// machine has no network, or cannot resolve the host name.
 func isAbsent(err error) bool {
 	if isUnresolved(err) {
 		return false

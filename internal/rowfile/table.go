@@ -113,8 +113,8 @@ func (t *Table) clean(line []byte) (text []byte, padding string) {
 // if it did not recognise the separator when it opened the file. The spreadsheet quotes either all rows, or only
 // the rows that contain a quote or the spreadsheet's own separator.
 //
-// In a comma-separated file whose header is not quoted like this, the row "a,b" is left alone, because it may be a
-// single URL that contains a comma.
+// In a comma-separated file, the row "a,b" may instead be a single URL that contains a comma. So unwrap leaves that
+// row alone, unless the header is quoted as a single cell too.
 func (t *Table) unwrap(line []byte) []byte {
 	row := Unquoted(line)
 	if len(row) == len(line) || t.Width < 2 || !t.IsWrapped && t.Comma == ',' && !bytes.ContainsAny(row, `";`) {

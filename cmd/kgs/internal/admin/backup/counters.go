@@ -12,13 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters corrects the numbers of burned (discarded) and remaining keys that the command prints after a restore.
-// The restore's result, the parameter "done", would mislead the admin: it counts keys that were issued after the backup
-// as burned, and keys that an admin has excluded as remaining. So useCounters fetches each key space's current counters
-// from the cluster, and copies them into that result.
+// useCounters corrects the numbers of burned (discarded) and remaining keys in done, the result of a restore, before
+// the command prints them. The API's result would mislead the admin: it counts keys that were issued after the backup
+// as burned, and keys that an admin has excluded as remaining. So useCounters overwrites both numbers with each key
+// space's current counters.
 //
-// The result has one entry for each key length of a key space, but the counters are totals for the whole key space. The
-// command therefore prints only the entry for the longest keys.
+// These counters are totals for a whole key space, whereas done has one entry for each key length. All entries of a
+// key space thus get the same numbers, and the command prints only the last entry.
 //
 // JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the restore
 // itself succeeded.
@@ -51,13 +51,13 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 	return !slices.ContainsFunc(all[i+1:], func(k client.RestoredKeyspace) bool { return k.Name == all[i].Name })
 }
 
-// ReplaceEstimates updates costs after a recovery. A recovery burns (discards) keys that may have been issued, and
-// costs holds estimates of the burned and the remaining keys in each key space. ReplaceEstimates overwrites the
-// estimates with the actual counts, and reports whether it did so.
+// ReplaceEstimates replaces the estimated cost of a recovery with the actual cost, and reports whether it did so. The
+// cost is the number of keys that each key space has burned (discarded because they may have been issued), and the
+// number that it has left.
 //
-// The parameters before and after hold the key counts from before and after the recovery. Sometimes the stopped node
-// cannot compute the recovery's effect, because only a running node can apply the preceding log entries. The counts are
-// then equal, and the estimates stay.
+// before and after are the node's key counts from before and after the recovery. If they are equal, the estimates
+// stay. That happens if the recovery cannot take effect until the node starts, because only a running node can apply
+// the log entries that precede it.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

@@ -101,11 +101,12 @@ func (r *run) confirmIfShort() error {
 
 // confirmNoKeys asks the user to confirm that no keys are in use, and returns an error without that confirmation.
 //
-// To resume a suspended key space, the user supplies a file of the keys in use, so that kgs does not issue them again.
-// confirmNoKeys is called if that file looks wrong in one of two ways:
-//   - The file has no keys. A failed export leaves such a file too.
-//   - All keys in the file are longer than the key space's current keys. Any long number can pass for such a key, for
-//     example a timestamp from the wrong column. The question is then only about keys of the current length.
+// To resume a suspended key space, the user supplies a file of the keys in use, so that kgs does not issue them
+// again. confirmNoKeys is called if that file has no key of the key space's current length. That is suspicious in
+// both cases:
+//   - If the file has no keys at all, the export that wrote it may have failed.
+//   - If the file has only longer keys, it may hold the wrong column. For example, a timestamp can pass for a long
+//     numeric key.
 func (r *run) confirmNoKeys() error {
 	missing := "key"
 	if r.source.Longer() > 0 {

@@ -61,13 +61,13 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 	}
 }
 
-// shareBelow estimates what fraction of a key space's remaining keys a floor would discard. Keys are numbered,
-// and a floor is a key number (position) below which kgs never issues a key again. The numbering runs through all
-// key lengths, shortest first.
+// shareBelow estimates what fraction of the remaining keys of k would be discarded by a floor at position. A key
+// space numbers its keys in the order in which it issues them, shortest keys first. A floor is such a number: kgs
+// never again issues a key below it.
 //
-// The result is the fraction of the free key numbers that lie below position. Some free numbers will never be
-// issued, because an admin excluded the key or a user chose it as a link's name. Such keys are spread evenly, so
-// they do not change the fraction.
+// For example, if 1,000 numbers are still free and 250 of them lie below position, the result is 0.25. Some free
+// numbers will never be issued, because an admin excluded the key or a user chose it as a link's name. Such keys are
+// spread evenly, so they do not change the fraction.
 func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k client.Keyspace, position uint64) (float64, error) {
 	var below, free, start, leasedTo uint64
 	inTier := map[int]uint64{} // where the position is in each tier

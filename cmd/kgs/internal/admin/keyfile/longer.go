@@ -39,14 +39,16 @@ func (l longerKeys) count() (sum int) {
 	return sum
 }
 
-// joined looks among the file's overlong keys for an entry that is probably two keys run together. It returns an entry
-// that can be split into two keys, and whose length the key space is unlikely to have reached.
+// joined returns an entry of the file that is probably two keys run together, such as 123456654321 in a key space of
+// 6 digits.
 //
-// A length is unlikely if the file skips a shorter length. A key space grows by one character at a time, so if keys of
-// 6 and 12 digits were in use, the file would also have keys of 7 to 11 digits.
+// Such an entry could also be one long key, because a key space can grow. But it grows by one character at a time: if
+// keys of 12 digits were in use, the file would also have keys of 7 to 11 digits. So joined suspects an entry only if
+// the file skips one of the shorter lengths.
 //
-// Keys that are stored as integers lack their leading zeros, so two of them can join without such a gap: 999995 and 2
-// make 9999952. For integers, a length is therefore also unlikely if fewer than minPaddedKeys keys have it.
+// Keys that are stored as integers lack their leading zeros, so two of them can join without skipping a length:
+// 999995 and 2 make 9999952. For integers, joined therefore also suspects an entry if fewer than minPaddedKeys keys
+// have its length.
 func (l longerKeys) joined(f Form) (_ Entry, ok bool) {
 	for i, extra := range slices.Sorted(maps.Keys(l)) {
 		keys := l[extra]

@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// mayForgive reports whether the cluster may accept a text that is not exactly a key, such as a voucher code
-// that is printed in groups. The cluster corrects the spelling of voucher codes, and of keys in Crockford's
-// alphabet. Its rules are stricter than this check, so it may still refuse the text.
+// mayForgive reports whether text may be another spelling of a key, which the cluster would accept. An example is a
+// voucher code that is printed in groups. The cluster accepts other spellings only for voucher codes, and for keys in
+// Crockford's alphabet. mayForgive is more lenient than the cluster, so the cluster may still refuse the text.
 func (f Form) mayForgive(text string) bool {
 	if !f.redeemable && !strings.EqualFold(f.space.Alphabet, keyspace.Alphabets["crockford32"]) {
 		return false

@@ -17,13 +17,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// This file reports members of the cluster that clients cannot reach. An address in --addr can fail for three
-// reasons: it is stale, it leads to another cluster, or it belongs to a member but a firewall rule or a
-// certificate is wrong. This file detects the third case, in which clients can use fewer nodes than the status
-// shows.
+// This file reports members of the cluster that clients cannot reach, because a firewall rule or a certificate is
+// wrong. Clients can then use fewer nodes than the status shows.
 //
-// The error for this case must not resemble the error about separate clusters, because for that error the manual
-// tells the admin to wipe nodes.
+// An address in --addr can also fail because it is stale, or leads to another cluster. The error for an unreachable
+// member must not resemble the error about another cluster, because for that error the manual tells the admin to wipe
+// nodes.
 
 // unusable returns the error for a member's address at which requests fail. id is "" if it is not
 // known which member that is.

@@ -13,14 +13,14 @@ import (
 )
 
 // keptID returns the id of the row that records host as a former host of the base URL. The cluster keeps the
-// certificate of such a host, because short links with the old host may have been printed.
+// certificate of such a host, because short links with that host may have been printed.
 //
-// The row is stored among the nodes' ACME settings, under an id that no node can have. So older releases mistake the
-// row for a node's settings, and keep the certificate too.
+// The row poses as the ACME settings of a node, under an id that no real node can have. So older releases, which know
+// nothing of former hosts, keep the certificate too.
 //
-// Older releases also count the row when they pick the CA that most nodes name. Two things make that harmless. The
-// row's CA (Directory) is the row's own id, so that CA gets only one vote. And "~" sorts last, so that CA loses every
-// tie.
+// Older releases use the CA that most nodes name in their settings, so the row also gets a vote on the CA. That vote
+// never wins. The row names its own id as its CA (Directory), which no other row does, and "~" sorts last, which
+// loses every tie.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {

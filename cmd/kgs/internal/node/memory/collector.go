@@ -11,9 +11,11 @@ import (
 )
 
 // These constants tune the garbage collector. Frequent collections slow down requests: with GOGC=200, a leader
-// creates a quarter fewer links in batches. So a small heap may grow to nine times its live data (GOGC=800). A
-// large heap consists mostly of caches, and the same factor would waste memory. So as the heap grows, GOGC is
-// lowered to allow a fixed amount of garbage between collections (room).
+// creates a quarter fewer links in batches. So a small heap runs with GOGC=800, and may grow to nine times its live
+// data.
+//
+// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node
+// lowers GOGC until the garbage between two collections fits into the constant room.
 const (
 	maxPercent = 800
 	minPercent = 25

@@ -9,12 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 )
 
-// This file decides who needs a token, and refuses --auth local for a node that serves strangers: callers on other
-// machines, or behind a proxy.
+// This file decides which callers need a token.
 //
-// With --auth local, strangers need a token, and callers on this machine do not. That rule is bad for a node that is
-// meant for strangers. Behind a local proxy that adds no header, the node would mistake strangers for local callers
-// and admit them all. So such a node starts only if its stored state requires tokens anyway.
+// With --auth local, callers on this machine are admins without a token. Only strangers need one: callers on other
+// machines, or behind a proxy. But if a proxy on this machine adds no forwarding header, strangers look like local
+// callers.
+//
+// So if other flags, such as --base-url, show that strangers reach the node, the node refuses to start with --auth
+// local. The exception is a node whose stored state requires tokens from everybody anyway.
 
 // access returns the value of --auth that applies. It is "" for the default, which requires tokens like "on", but
 // does not make the cluster record that.

@@ -89,12 +89,11 @@ func (im *importer) checkEach(ctx context.Context, rows []linkfile.Row, answers 
 	checks.Wait()
 }
 
-// keyToFetch decides whether the importer must fetch a link to learn what became of a row. The parameter want is the
-// link that the importer asked for, and the parameter a is the cluster's answer. keyToFetch returns the key of the link
-// to fetch, or "" if the answer already tells the outcome.
+// keyToFetch returns the key of the link that the importer must fetch to learn the outcome of a row, or "" if the
+// cluster's answer already tells the outcome. want is the link that the row asked for, and a is the answer.
 //
-// For example, a node answers a retry with the stored result of the first attempt, and may not know whether the link
-// was changed or deleted since.
+// For example, a node answers a retry with the stored result of the first attempt. That result may not say whether
+// somebody has changed or deleted the link since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):

@@ -34,9 +34,12 @@ type firstLook struct {
 
 // look reads a whole file, to preview the import. It fails if the file cannot be imported with these options.
 //
-// A file from another shortener may contain that shortener's short codes. If the import would drop these codes, look
-// prepares an offer to keep them, unless the user has already chosen or cannot be asked. The offer must come before the
-// import: a second import with the codes would duplicate the links and their visits.
+// A file from another shortener may contain that shortener's short codes, which the import drops unless it is told to
+// keep them. look then sets offersCodes, so that the command asks whether to keep the codes. It does not if the user
+// has already chosen, or cannot be asked.
+//
+// The command must ask before the import. Importing the file again with the codes would duplicate the links and their
+// visits.
 func look(ctx context.Context, in *io.SectionReader, o options) (*firstLook, error) {
 	mayAsk := o.mayAsk()
 	l, err := readAll(ctx, in, o.Options)

@@ -76,11 +76,13 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	return rowResult{err: taken.Err}
 }
 
-// hasShrunkLimit reports whether an import without the history has made the link from this row. For example, the row
-// has used 9 of 10 visits, and the link has the limit 1. The row's limit would give the link those 9 visits back.
+// hasShrunkLimit reports whether link has a lower visit limit than its row (want) only because an earlier import
+// subtracted the used visits. An import that does not keep visit counts does that: a row with 9 of 10 visits used
+// becomes a link with the limit 1. Overwriting that limit with the row's 10 would give the link 9 visits back.
 //
-// The same numbers arise if a person exports the link, and raises the limit in the file by the link's visits. The
-// error means that nothing tells the two cases apart.
+// The same numbers arise if the user exported the link, and raised the limit in the file by exactly the link's
+// visits. If neither the link's visits nor its creation time tell the two cases apart, hasShrunkLimit returns an
+// error.
 func hasShrunkLimit(link client.Link, want client.NewLink) (bool, error) {
 	used, created := want.History.Visits, want.History.CreatedAt
 	if want.History.Restore || used == 0 || used >= want.MaxVisits || link.MaxVisits != want.MaxVisits-used {

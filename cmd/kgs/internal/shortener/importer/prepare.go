@@ -41,9 +41,9 @@ func parseMap(values []string) (map[string]string, error) {
 // The others say whether the user's token may import a link's history, such as its creation time and its author.
 // askCluster fails only if no address leads to a node.
 //
-// If the cluster does not answer in time, askCluster assumes that histories are allowed, because that mistake is easier
-// to repair. A refused row can simply be imported again. But a link that was created without its history occupies its
-// alias, so a second import could not create the link again.
+// If the cluster does not answer in time, askCluster assumes that the token may import histories. If that guess is
+// wrong, the cluster refuses the rows, and the user can simply import them again. The opposite mistake is harder to
+// repair: the links would be created without their history, and a second import would find their aliases taken.
 func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
