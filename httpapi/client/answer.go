@@ -30,8 +30,8 @@ type Meta struct {
 	Node  string // the node that responded
 	Index uint64 // log index; 0: not in the log
 	// Replayed means that this request changed nothing, because an earlier request had already made the change. The
-	// earlier request had the same idempotency key, or was the same redemption, undo or revocation. It may have been an
-	// attempt of this very call, whose response was lost.
+	// cluster recognizes the earlier request by its idempotency key, or because it was the same redemption, undo or
+	// revocation. Replayed can be true even if you made only one call: the Client retries if a response is lost.
 	Replayed bool
 }
 

@@ -82,9 +82,9 @@ func rank(err error) int {
 // listCauses describes why a call failed at each address, as in "a, b: CAUSE; c: OTHER CAUSE". Addresses with the same
 // cause are listed together. errs must be addressErrors, sorted by rank.
 //
-// If the first cause is an error response from a node, the text begins with that response instead of its addresses.
-// With no other cause, the text is "RESPONSE (a, b)". Otherwise it is "RESPONSE; c: OTHER CAUSE", and the response came
-// from the addresses that are not named.
+// If the first cause is an error response from a node, the text begins with that response:
+//   - "RESPONSE (a, b)" if all addresses gave that response;
+//   - "RESPONSE; c: OTHER CAUSE" if a and b gave that response, and c failed in another way.
 func listCauses(errs []error) string {
 	type group struct {
 		code      string // of a node's problem, whose details may differ between nodes

@@ -87,9 +87,9 @@ func (e *Error) Retryable() bool {
 
 // isRateLimited reports whether the client has sent too many requests to this node.
 //
-// The error too_many_records has the status 429 too, but is no limit on the client. It means that many of the node's
-// writes hang, and that the cluster has had to keep the results of 200,000 later writes since one of them. That error
-// ends when the hanging write is answered or times out, and other nodes are not affected.
+// The error too_many_records has the status 429 too, but is not about the client. While one of a node's writes hangs,
+// the cluster keeps the results of all later writes of that node, up to 200,000. Beyond that, the node's writes get
+// too_many_records until the hanging write is answered or times out. Other nodes are not affected.
 func (e *Error) isRateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords
 }

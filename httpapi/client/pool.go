@@ -94,8 +94,9 @@ func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
 
 // Take returns a key that no one else has received or will receive. It waits only if the pool is empty.
 //
-// If a request for keys that began before this call fails, Take does not report that error, but waits for one more
-// request. So if the cluster is unreachable, Take can wait for about twice the client's timeout.
+// The pool may already be fetching keys when Take is called. If that request fails, Take sends one more, and reports
+// only the second request's error. So if the cluster is unreachable, Take can wait for about twice the client's
+// timeout.
 func (p *Pool) Take(ctx context.Context) (string, error) {
 	key, _, err := p.TakeWithReceipt(ctx)
 	return key, err

@@ -50,12 +50,13 @@ func (t *attempt) avoidNode(err error) {
 		t.avoidIP()
 	}
 
-	// If the node answered that it cannot serve requests, the client's other connections may lead to the same node.
-	// Assume that only if both of these hold:
-	//   - The server closed this connection after the refusal, as a node does. A connection that stays open leads to a
-	//     proxy, which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection itself.)
-	//   - This connection had been used before. A refusal on a new connection says nothing about the older connections,
-	//     which have worked.
+	// If the node answered that it cannot serve requests, replace the client's other connections too, because they
+	// may lead to the same node. That is likely only if both of these hold:
+	//   - The server closed this connection after the refusal, as a node does. A connection that stays open leads to
+	//     a proxy, which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection
+	//     itself.)
+	//   - This connection had been used before. A refusal on a new connection says nothing about the older
+	//     connections, which have worked.
 	othersLeadThere := cannotServe(err) && t.closed && conn.Reused
 	if mayBeDead || othersLeadThere || errors.Is(err, errStale) {
 		t.node.reconnect(t.http)

@@ -38,8 +38,8 @@ type call struct {
 	// has certainly not taken effect.
 	idempotencyKey string
 	// buffered marks a request for keys that the leader may serve from its in-memory buffer. That is fast, but the
-	// leader does not remember the answer, so the keys in a lost response are wasted. If a buffered request has an
-	// idempotency key, the node uses it only if the key space holds voucher codes.
+	// leader does not remember the answer, so the keys in a lost response are wasted. The node ignores the
+	// idempotency key of such a request, unless the key space holds voucher codes.
 	//
 	// Once a response may have been lost, the retries go through the raft log, which does remember the answer. So a
 	// call wastes keys at most once.

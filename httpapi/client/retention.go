@@ -22,9 +22,9 @@ func (c *Client) Retention(ctx context.Context, opts ...Option) (Retention, erro
 	return read[Retention](ctx, c, retentionPath, nil, opts)
 }
 
-// SetRetention sets how long the cluster keeps expired links, including those that have already
-// expired. If a shorter time would delete links at once, the error has CodeLinksDue, unless
-// force is true.
+// SetRetention sets how long the cluster keeps a link after the link has expired. The setting also applies to links
+// that have already expired, so a shorter time can delete links at once. In that case the call fails with
+// CodeLinksDue, unless force is true.
 func (c *Client) SetRetention(ctx context.Context, r Retention, force bool, opts ...Option) (Retention, error) {
 	return write[Retention](ctx, c, http.MethodPut, retentionPath, struct {
 		Retention
