@@ -65,9 +65,9 @@ type capacity struct {
 // newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
 // many such requests may run at once.
 //
-// Most kinds get a number of slots per core, normally two. One client may use only half of the slots, and that client
-// may be a proxy for all users, so it must still be able to use every core. A kind gets four slots per core if its
-// requests may wait for the leader while they hold a slot, and one per core if they need much memory.
+// Most kinds get two slots per core, because one client may use only half of the slots. That client may be a proxy
+// for all users, and must still be able to use every core. A kind gets four slots per core if its requests may wait
+// for the leader while they hold a slot. It gets one slot per core if its requests need much memory.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
 	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}

@@ -1,16 +1,19 @@
 // Package checklist computes what an admin has left to do after a disaster: a recovery or a restore that may have
 // lost writes. The restore, the recovery, 'kgs status' and the web UI all show this list.
 //
-// A step disappears when the state shows that it is done. The others stay until 'kgs keyspace confirm', the last
-// step. The order matters:
+// A step disappears when the cluster's state shows that it is done. Steps that leave no trace in the state stay until
+// the admin runs 'kgs keyspace confirm', the last step.
 //
-//   - Programs stop before the export of the keys in use. Otherwise a program could use a prefetched key that the
-//     file lacks, and kgs could issue that key again.
-//   - Missing key spaces are created before any resume. Otherwise a resumed key space of 6 digits could grow, and
-//     issue the keys of a missing one of 7 digits.
-//   - Shorter keys are resumed first. Their list may have the keys of a lost growth, which a key space with longer
-//     keys must inherit before it issues keys.
-//   - Each resume follows its own export, because all exports have the name FILE.
+// After a disaster, kgs suspends small key spaces. To resume one, the admin exports the keys in use to a file, and
+// kgs excludes these keys. The order of the steps matters:
+//
+//   - Programs stop before the export. Otherwise a program could use a prefetched key that the file lacks, and kgs
+//     could issue that key again.
+//   - Missing key spaces are created before any key space resumes. Otherwise a resumed key space of 6 digits could
+//     grow, and issue the keys of a missing key space of 7 digits.
+//   - The key space with the shortest keys resumes first. Suppose that the lost writes made it grow from 6 to 7
+//     digits. Its file then has keys of 7 digits, which a key space of 7 digits must exclude before it issues keys.
+//   - Each key space resumes right after its own export, because the steps use the same file name for all exports.
 package checklist
 
 import (

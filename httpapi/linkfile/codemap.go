@@ -93,12 +93,12 @@ func (c *columns) isProperty(column int) bool {
 		len(c.names) <= maxListed && asides().MatchString(wordsOf(c.names[column]))
 }
 
-// severalMapsError returns the error for a JSON file in which several members each look like a map from short codes to
-// URLs. Each such member may be a group of links, so the error asks the user to merge the groups or split the file.
+// severalMapsError returns the error for a JSON file that has several objects that look like maps from short codes to
+// URLs, such as {"menu": {"main": URL, "spare": URL}, "jobs": {"main": URL, "spare": URL}}. Each object may be a
+// group of links, so the error asks the user to merge the groups or split the file.
 //
-// But if all these members have a URL under the same name, each member is more likely a single link. An example is
-// {"menu": {"main": ..., "spare": ...}, "jobs": {"main": ..., "spare": ...}}. The error then also suggests the option
-// that makes "main" or "spare" the target.
+// But if all objects have a URL under the same name, as "main" in the example, each object is more likely a single
+// link. The error then also suggests the option that makes "main" the target.
 func severalMapsError(maps []*codeMap) error {
 	var names []string
 	var advice []Advice

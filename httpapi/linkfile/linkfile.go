@@ -212,8 +212,9 @@ var errNoCodes = advise(errors.New("no column is known to have short codes"),
 // whose name kgs does not know. The import would then give the links new keys, and their old short URLs would not work.
 // Call CheckCodes before you create a link.
 //
-// The sign is that the rows read so far have no known column of codes, but have another column that could hold codes. A
-// known column that is empty causes no error, because a file that a script writes may have no codes on some days.
+// CheckCodes suspects that mistake if the rows read so far have no known column of short codes, but do have another
+// column that could hold them. A known column that is merely empty causes no error, because a file that a script
+// writes may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m
 	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {

@@ -13,13 +13,14 @@ const (
 	notePaddingHost = "a comma or a semicolon directly after the host is removed"
 )
 
-// paddedLayout returns a second layout for a table whose lines end with extra separators (padding), as in "url,note;;".
-// This layout exists to compute the rows' idempotency keys as releases up to 0.12.0 did. These releases treated the
-// padding as a part of the last column, here "note;;". With other idempotency keys, importing a file again after an
+// paddedLayout returns the layout in which releases up to 0.12.0 read a table whose lines end with extra separators
+// (padding). For the header "url,note;;", these releases named the last column "note;;" instead of "note". A row's
+// idempotency key depends on the column names, and must stay the same. Otherwise importing a file again after an
 // upgrade would create a second link for each row.
 //
-// The arguments are the table's header with the padding, and the table's layout without the padding. The result is nil
-// if they have different columns, or if the padding hides a column of passwords, which must not enter an idempotency key.
+// header still has the padding, and bare is the table's layout without it. The result is nil if the two have
+// different columns. It is also nil if the padding hides a column of passwords, which must not enter an idempotency
+// key.
 func (m *mapping) paddedLayout(header *rowfile.Header, bare *layout) *layout {
 	padded := m.layoutOf(header)
 	last := len(bare.names) - 1

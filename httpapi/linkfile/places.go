@@ -122,12 +122,12 @@ func (d *draft) tellsDomain() bool {
 	return d.tells(fieldDomain, fieldDomain) && !d.hasForeignDefault()
 }
 
-// hasForeignDefault reports whether the row is being restored from another shortener's export, and its link was in that
-// shortener's default domain. That domain need not correspond to this cluster's default domain, so the row does not
-// tell which domain the link belongs to here. Either of two signs counts:
-//   - The row's domain is the host that all customers of the shortener share, such as bit.ly, and this cluster does not
-//     serve that host.
-//   - The row names no domain, although the host of its short URL is a domain that was added to this cluster.
+// hasForeignDefault reports whether a restore reads the row from another shortener's export, and the link was in that
+// shortener's default domain. Such a row does not tell which domain the link belongs to in this cluster. There are
+// two signs:
+//   - The row's domain is the host that all customers of the shortener share, such as bit.ly, and this cluster does
+//     not serve that host.
+//   - The row names no domain, but the host of its short URL is one of this cluster's added domains.
 func (d *draft) hasForeignDefault() bool {
 	if !d.m.Restore || d.c.product == generic {
 		return false

@@ -46,8 +46,8 @@ func (r *Rejects) Extension() string {
 	return ".csv"
 }
 
-// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas. Like Inert, it puts a '
-// before each such cell. If marked is true, a cell that starts with ' counts as already escaped.
+// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas: =1+1 becomes '=1+1. If
+// marked is true, inertRow leaves a cell alone that already starts with an apostrophe.
 //
 // The escaping is needed even if the cell was harmless text in the original list or workbook, because people open the
 // file of rejected rows in a spreadsheet to correct it.

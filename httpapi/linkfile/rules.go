@@ -61,10 +61,10 @@ var rulesStart = lazy.Regexp(`(?s)^\[?\s*\{`)
 
 var errCountries = errors.New(`want a JSON object like {"DE":"https://example.com/"}`)
 
-// setTarget parses a cell that holds a link's redirect rules, or its target URL for some devices or countries. The
-// column's name suggests that meaning, but an unrelated column may also be called "rules", "ios" or "geo". So if the
-// cell holds something else, setTarget records the cell as not imported. draft.judge later decides whether it is safe
-// to ignore the cell.
+// setTarget parses a cell of a column such as "rules", "ios" or "geo". Such a cell normally holds the link's redirect
+// rules, or its target URL for some devices or countries. But an unrelated column may have the same name. So if the
+// cell holds something else, setTarget records the cell as not imported, and draft.judge later decides whether it is
+// safe to ignore.
 func (d *draft) setTarget(at int, field, cell string) (err error) {
 	var rules []client.Rule
 	switch {

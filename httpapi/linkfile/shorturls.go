@@ -95,12 +95,13 @@ func (s *codes) isEmpty() bool {
 	return s.key == "" && s.alias == "" && s.code == "" && s.short == "" && len(s.custom) == 0
 }
 
-// isFlagAlias decides how to read a word such as "true" or "no" in the column "alias". In an export of kgs, that column
-// is a flag that says whether the key is an alias. In other files the column holds the alias itself, which may well be
-// "no". isFlagAlias returns true if the word is the flag.
+// isFlagAlias reports whether a word such as "true" or "no" in the column "alias" is a flag rather than an alias. In
+// an export of kgs, that column is a flag that says whether the link's key is an alias. In other files, the column
+// holds the alias itself, which may well be "no".
 //
-// A row without a key may come from an export whose keys were removed. The flag would then still be "true" or "false",
-// perhaps translated by a spreadsheet. So in such a row, other words such as "ja" and "no" count as aliases.
+// If the row also has a key, the word is a flag. A row without a key may still come from an export whose keys were
+// removed. There, only "true", "false" and a spreadsheet's translations of them are flags. Other words, such as "ja"
+// and "no", are aliases.
 func (d *draft) isFlagAlias(word string) bool {
 	c := d.c
 	switch {

@@ -2,11 +2,10 @@
 // form and the error pages. It also limits how often a visitor may request unknown keys or enter wrong
 // passwords.
 //
-// These routes need no token, and every node answers them from its own state. Each answer reveals whether a
-// key has a link, so an attacker could use any of the routes to guess keys. Therefore all routes share one
-// lookup, which counts each miss against the visitor's address. Previews and QR codes are refused whenever
-// the redirect would be, except that a link that is not active yet has a QR code. Previews and QR codes do
-// not count as visits.
+// These routes need no token, and every node answers them from its own state. Each answer reveals whether a key has a
+// link, so an attacker could use any of the routes to guess keys. Therefore all routes share one lookup, which counts
+// each miss against the visitor's address. Previews and QR codes are refused whenever the redirect would be, except
+// that a link that is paused or not active yet has a QR code. Previews and QR codes do not count as visits.
 //
 // Before its start time (not_before), a link answers 404, so that its target stays hidden. It answers 410
 // once it has expired or reached its visit limit. To keep that limit exact, each visit of such a link goes

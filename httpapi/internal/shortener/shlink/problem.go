@@ -16,8 +16,8 @@ import (
 
 // These maps translate errors of kgs to the type, title and status that Shlink uses. The error code stays that of kgs.
 //
-// shlinkKinds has one translation for a whole kind of error. If Shlink has several types for one kind, shlinkProblems
-// has the translations of the individual errors.
+// shlinkKinds translates a whole kind of error: for example, problem.NotFound becomes "not-found". shlinkProblems
+// translates single errors for which Shlink has a more specific type: errNoTag becomes "tag-not-found".
 var shlinkKinds, shlinkProblems = func() (map[*problem.Kind]*problem.Kind, map[*problem.Error]*problem.Kind) {
 	of := func(k *problem.Kind, status int, name, title string) *problem.Kind {
 		return &problem.Kind{Status: status, Code: k.Code, Title: title, URI: errorPrefix + name}

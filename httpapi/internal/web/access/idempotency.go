@@ -46,12 +46,12 @@ func (a *Checker) IsRepeat(idem *pb.IdempotencyKey) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
-// Replacements returns how many times a client has created a link again after it was deleted, for example by repeating
-// an import. idem is the idempotency key that created the original link, and the parameter "deleted" is that link's
-// key.
+// Replacements returns how many times a deleted link has been created again, for example by repeating an import.
+// deleted is the key of the original link, and idem is the idempotency key that created that link.
 //
-// The client creates replacement n under the idempotency key client.ReplacementKey(key, deleted, n), for n = 1, 2, 3
-// and so on. These numbers have no gaps, so a binary search finds the last number in use.
+// A client cannot use idem again, because it would get the stored answer. So it creates the nth replacement under the
+// idempotency key client.ReplacementKey(key, deleted, n), for n = 1, 2, 3 and so on. These numbers have no gaps, so a
+// binary search finds the last number in use.
 func (a *Checker) Replacements(idem *pb.IdempotencyKey, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
 	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }

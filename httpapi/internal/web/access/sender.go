@@ -61,13 +61,13 @@ func bearerOfKey(c echo.Context, key string) fsm.Bearer {
 // noteDefaultKeyspace keeps a retry from getting keys of the wrong key space while an admin turns authentication on.
 // Call it for each request that names no key space.
 //
-// Suppose that the request's token is limited to the key space "orders". A node that requires tokens serves the request
-// from "orders". A node that requires none serves it from the default key space, and the stored answer has the numbers
-// of keys in that key space. If a retry reached a node of the first kind, that node would turn the stored numbers into
-// keys of "orders".
+// Suppose that the request's token is limited to the key space "orders". A node that requires tokens serves the
+// request from "orders", but a node that requires none serves it from the default key space. The stored answer holds
+// only the numbers of the keys. So if the request reached a node without authentication, and its retry a node with
+// authentication, numbers from the default key space would turn into keys of "orders".
 //
-// So on a node that requires no token, noteDefaultKeyspace leaves "orders" out of the request's fingerprint, the hash
-// that a retry must match. The two nodes then compute different fingerprints, and the stored answer is not reused.
+// To prevent that, a node that requires no token leaves "orders" out of the request's fingerprint, the hash that a
+// retry must match. The two nodes then compute different fingerprints, and the stored answer is not reused.
 func noteDefaultKeyspace(c echo.Context) {
 	if s, ok := c.Get(senderKey).(*sender); ok && s.Keyspaces.Only() != fsm.DefaultKeyspace {
 		s.Keyspaces = nil

@@ -25,8 +25,10 @@ func (s *Site) IsCrossOrigin(r *http.Request) bool {
 //   - It comes from a browser. Other clients send no Origin header with changes, and do not call themselves Mozilla.
 //   - It has arrived at a loopback address. Other addresses require either TLS, for which the attacker has no
 //     certificate, or --insecure.
-//   - Its Host has the node's own port. Requests through a proxy on this machine have another port, or an https origin.
-//   - The name in its Host contains a dot, and is not one of this service's names.
+//   - Its Host has the node's own port. Requests through a proxy on this machine have another port, or an https
+//     origin.
+//   - An attacker could own the name in its Host. That rules out IP addresses, local names such as "localhost", and
+//     this service's names (see isOwnHost).
 func (s *Site) isRebound(r *http.Request) bool {
 	byBrowser := strings.HasPrefix(r.Header.Get("Origin"), "http://")
 	if r.Method == http.MethodGet || r.Method == http.MethodHead { // without an Origin

@@ -33,9 +33,9 @@ func hostName(authority string) string {
 // servedAt returns the name of the domain that is served at authority (a host and a port), or "" for the default
 // domain.
 //
-// Unlike domainAt, servedAt also returns a deleted domain that once had links. Otherwise a printed short URL of the
-// deleted domain would lead to the default domain's link with the same key. The exception is a host that this node's
-// settings now assign to the default domain.
+// Unlike domainAt, servedAt also returns a deleted domain that once had links. Otherwise the deleted domain's printed
+// short URL b.example/sale would lead to the default domain's link "sale". But if this node's settings now name
+// b.example as one of its own hosts, that host serves the default domain.
 func (s *Site) servedAt(set *fsm.DomainSet, authority string) string {
 	if domain := domainAt(set, authority); domain != "" || set == nil {
 		return domain

@@ -36,16 +36,17 @@ func (h *shownHosts) mayHave(name string) bool {
 	return has || h.isPartial || h.count.Load() >= maxShownHosts
 }
 
-// MayServeDefault reports whether adding the host name as a new domain might break short URLs of the default domain
-// that clients already have. It covers the hosts that ServesDefault does not know.
+// MayServeDefault reports whether clients may already have short URLs of the default domain with the host name.
+// Adding name as a new domain would break these URLs. ServesDefault knows the hosts that are certainly in use, and
+// MayServeDefault covers the rest.
 //
-// The risk exists only without a base URL. Each client then gets short URLs under whichever host it used to reach a
-// node, so any host may be in use, and the result is normally true.
+// With a base URL, the result is false, because short URLs use the base URL's host. Without one, each client gets
+// short URLs with whichever host it used to reach a node. Any host may then be in use, so the result is normally
+// true.
 //
-// The check is less strict for a cluster that somebody is only trying out: the cluster needs no tokens (guarded is
-// false), it has no trusted proxies, and r arrived over the loopback interface. There, the result is true only if this
-// process has sent a short URL with that host, or if links existed before the process started. The hosts of those
-// earlier links are unknown.
+// The exception is a cluster that somebody is only trying out: it needs no tokens (guarded is false), it has no
+// trusted proxies, and r arrived over the loopback interface. There, the result is true only if this process has sent
+// a short URL with that host, or if links with unknown hosts existed before the process started.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false
