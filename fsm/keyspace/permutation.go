@@ -173,10 +173,11 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	return p.positionOf(a, b)
 }
 
-// IsUnnumbered reports whether key is a well-formed string that kgs can never issue. kgs produces each key by
-// encrypting a number below Size(). A space with 2^63 strings or more has more strings than such numbers, so
-// most of its strings are "unnumbered". Smaller spaces have no such strings. Canonical and Fault treat an
-// unnumbered string as valid.
+// IsUnnumbered reports whether key is a well-formed string that kgs can never issue. kgs numbers its keys
+// from 0 to Size()-1. In a space with 2^63 strings or more, Size() is only 9 * 10^15, so most strings have no
+// number. In a smaller space, every string has one.
+//
+// Canonical and Fault treat an unnumbered string as valid.
 func (p *Permutation) IsUnnumbered(key string) bool {
 	a, b, ok := p.halves(key)
 	if !ok {

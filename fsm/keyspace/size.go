@@ -14,9 +14,9 @@ const (
 	// 2^53, so JavaScript and Prometheus count the keys exactly, and the sum over a thousand key spaces fits
 	// in an int64.
 	//
-	// The value must never change. When a user picks a string as the name of a short link, or an admin bans
-	// a string, kgs reserves the string only if it is among these issuable keys. A larger value would make
-	// more strings issuable, so kgs could issue a string that is already in use or banned.
+	// The value must never change. Suppose that a user names a link with a string that is not among these
+	// keys. kgs does not reserve the string, because it can never issue it. With a larger longSize, kgs could
+	// then issue that string as a key. The same goes for a string that an admin has banned.
 	longSize = 9_000_000_000_000_000
 )
 

@@ -128,11 +128,12 @@ func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	return cost
 }
 
-// keysLeft estimates how many keys of one length can still be issued: the free keys, minus those that an
-// admin has banned. It assumes that the banned keys are spread evenly over free and used keys.
+// keysLeft estimates how many keys of one length can still be issued. That is the number of free keys, minus
+// the free keys that an admin has excluded (banned). For example, if 1,000 keys are free and a tenth of all
+// keys are excluded, the result is 900.
 //
-// row is the stored record for that key length. rows must include the key space's record for its shortest
-// length, which holds the counts of banned keys for all lengths.
+// row describes the keys of that length. rows must include the key space's first row, because only that row
+// stores the counts of excluded keys.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

@@ -88,8 +88,8 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 // issued. It returns a refusal if the floor exceeds the number of keys that the key space could ever have,
 // even if it grew to its maximum key length.
 //
-// A key space has one row for each key length. Pass the row with the longest keys as the first argument, and
-// the rows of all key spaces as the second.
+// A key space has one row for each key length. last is the row with the longest keys, and all has the rows of
+// all key spaces.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
 	inShorterTiers, _ := spacerow.Offset(last, all)
@@ -137,8 +137,8 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 }
 
 // refuseTooHighFor checks one key space for a mistyped floor, the key number below which an admin wants no
-// more keys to be issued. It returns a refusal if the floor is too high. A key space has one row for each key
-// length; pass the row with the longest keys as the first argument.
+// more keys to be issued. It returns a refusal if the floor is too high. last is the key space's row with the
+// longest keys.
 //
 // For example, an admin restores a backup in which a key space has 1 million keys and may grow to longer
 // keys. --floor 2000000 is refused: it is meant for all key spaces, and would use up this one. --floor
@@ -164,9 +164,10 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The admin's number (floor) fits within the key space. But the admin counts only issued keys, so a
-	// restore or a recovery will add the keys that kgs may have skipped, and discard all keys below the sum.
-	// Refuse if that would leave no keys, unless the key space can get more by growing to longer keys.
+	// The floor itself fits within the key space. But a restore or a recovery will raise it, to allow for
+	// keys that kgs may have skipped. For example, in a key space of a million keys, a floor of 960,000
+	// becomes at least 1,010,000. Refuse a floor that would then leave no keys, unless the key space can grow
+	// to longer keys.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
@@ -247,17 +248,16 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Limit decides which keys a restore or a recovery must discard, because callers may have received them
-// without this cluster's knowledge. Keys are numbered, and all free keys below the first result must be
-// discarded. The second result is the safety margin that Limit applied: the given margin, or a much wider one
-// if the admin chose --floor auto.
+// Limit returns the burn limit of a key space: a restore or a recovery must discard all free keys whose
+// number is below it, because callers may have received them. Limit also returns the safety margin that it
+// used. That is margin, or a much wider one if the admin chose --floor auto.
 //
-// A key space has one row for each key length. Pass the row with the longest keys as the first argument, and
-// the rows of all key spaces as the second. The first result may exceed the number of keys of that length.
-// From version cmdset.CoveredAliases on, the rows must be up to date as [WithFloorAliases] describes.
+// row is the key space's row with the longest keys, and rows has the rows of all key spaces. From
+// cmdset.CoveredAliases on, both must be up to date (see [WithFloorAliases]). The limit counts the keys of
+// row's length, and may lie beyond the last of them.
 //
-// A new leader may skip a random number of keys. Set leasesJump if that may have happened without this
-// cluster's knowledge.
+// Set leasesJump if leaders may have skipped keys at random (package jump) in log entries that this cluster
+// lacks.
 func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
@@ -268,10 +268,10 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 	limit := row.HighWaterMark + margin.For(row, version)
 	// Users can choose keys for their links (aliases), and kgs skips those keys when it issues keys. For
 	// example, issuing 1,000 keys with 30 aliases among them uses 1,030 key numbers. So add one to the limit
-	// for each alias that kgs has not reached yet. This uses up a key length only if the margin covers all
-	// the free keys that kgs has not reached.
+	// for each alias that kgs has not reached yet. This cannot use up a key length too early: limit reaches
+	// the end only if the margin alone covers all the free keys that kgs has not reached.
 	//
-	// OwnMargin needs no such addition: it means that the cluster has lost no record of issued keys.
+	// Skip this for OwnMargin, which is only used if the cluster has lost no record of issued keys.
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}
@@ -292,8 +292,8 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 	// kgs skips banned keys when it issues keys, so it may have got beyond limit. Allow for that in two ways,
 	// and use the higher result:
 	//
-	//   - estimate assumes that the banned keys are spread evenly. The admin has accepted this figure, so
-	//     never go below it.
+	//   - estimate assumes that the banned keys are spread evenly. A dry run (Costs) has shown the admin this
+	//     figure, so never burn less.
 	//   - exact counts the banned keys one by one. It can be higher if many of them lie together below limit.
 	estimate := aboveExclusions(limit, row, rows)
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
@@ -318,9 +318,14 @@ func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 
 // the result plus the number of keys that lost writes may have issued. For example, if CountFrom returns 50,000 and
 // up to 2,000 keys were lost, the floor is 52,000. last is the key space's row with the longest keys.
 //
-// The result is the sum of all generated keys, the longer keys that will be discarded when the key space grows,
-// and the excluded (banned) keys that kgs has yet to skip. It leaves out the keys that users chose for links and
-// that new leaders skip, because kgs adds those when it applies the floor.
+// The result is the sum of three counts:
+//
+//   - all keys that kgs has generated;
+//   - the longer keys that are due to be discarded when the key space grows (NextBurned);
+//   - the excluded (banned) keys that kgs has yet to skip.
+//
+// kgs also skips keys that users chose for links, and keys at a change of leader. The result leaves those
+// out, because kgs adds them to the floor by itself.
 func CountFrom(last *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	inShorterTiers, _ := spacerow.Offset(last, rows)
 	position := inShorterTiers + last.HighWaterMark + last.NextBurned

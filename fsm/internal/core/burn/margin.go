@@ -18,7 +18,8 @@
 // recovery burns:
 //
 //   - 100,000 keys, a tenth of the key space, which the lost nodes may have issued without the survivor's
-//     knowledge. With blocked words, their leaders stepped over some keys, so this becomes 111,111.
+//     knowledge. If the key space has a blocklist, this becomes 111,111, because up to a tenth of the keys
+//     were skipped.
 //   - 50,000 keys, because a lost leader may have jumped over 5 % of the key space.
 //   - Up to 60,000 keys that the survivor knows as generated but unused: 10,000 that were ready for the next
 //     lease, and 50,000 that earlier leaders had jumped over.
@@ -36,9 +37,9 @@
 //
 // The admin must include all other skipped keys in the floor, because kgs cannot know how many there were.
 // Examples are the keys that a leader had reserved but not issued when it crashed, the keys that an earlier
-// recovery burned, and the short keys that were left over when the key space grew to longer keys.
-// Likewise, a limit among longer keys is not raised for the excluded shorter keys, nor for longer keys that
-// another node issued on its own and then reported.
+// recovery burned, and the short keys that were left over when the key space grew to longer keys. Two more
+// kinds matter only if the limit lies among longer keys: excluded keys of a shorter length, and longer keys
+// that the losing side of a split brain has reported (package reported).
 //
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
@@ -130,8 +131,8 @@ func AdoptedMargin(mayGrow bool) Margin {
 // issued them. It is for clusters whose key spaces can grow to longer keys. The margin is 10 million keys,
 // but at most a tenth of all keys of the current length.
 //
-// A tenth is considered enough for a small key space, because there the leader prepares only a hundredth of
-// the keys at a time. The margin thus covers several such rounds, plus the largest possible request.
+// In a small key space, the leader generates only a hundredth of all keys at a time. So a tenth is enough
+// even if the lost entries generated keys several times, and also served the largest possible request.
 func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
@@ -194,8 +195,8 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 }
 
 // NextTier returns the row that a key space needs in order to grow to keys that are one character longer, or
-// a refusal if it cannot grow. Pass the key space's row with the longest keys, and the rows of all key
-// spaces. The caller must set the id and the creation time of the new row.
+// a refusal if it cannot grow. row is the key space's row with the longest keys, and all has the rows of all
+// key spaces. The caller must set the id and the creation time of the new row.
 //
 // The new row may skip its first keys, because log entries that were lost may have issued them already.
 // row.NextBurned says how many to skip, not counting the keys that an admin has excluded (banned).

@@ -19,20 +19,23 @@ import (
 // of them, it refuses further redemptions in that key space until an admin accepts the loss. If the node
 // merely issued keys, redemptions continue.
 //
-// A node reports the redemptions that it knows, but not that it is itself missing some. That matters if the
-// cluster has split three ways. For example, n3 redeems a code and then rejoins n2, so n2 suspends the key space.
-// If n2 now rejoins n1, then n1 learns of neither the redemption nor the suspension, and the code works again. So
-// an admin must repeat the lost redemptions at n2 before n2 rejoins n1.
+// Known limit: a suspension is not passed on if the cluster has split three ways. For example, n3 redeems a
+// code and then rejoins n2. n2 lacks that redemption, so it suspends the key space. If n2 now rejoins n1, it
+// reports only its own redemptions. n1 learns of neither n3's redemption nor the suspension, and the code
+// works again. So an admin must repeat the lost redemptions at n2 before n2 rejoins n1.
 
 const (
-	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the cluster
-	// can check whether it missed any. The node reports only its newest redemptions, which is normally enough. If
-	// the cluster knows a reported redemption, that redemption happened before the split, and so did all older,
-	// unreported redemptions. If the report was cut short and the cluster knows no redemption in it, the cluster
-	// assumes that it also missed older redemptions.
+	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the
+	// cluster can check whether it missed any. The node reports only its newest redemptions, which is
+	// normally enough.
 	//
-	// The weak spot is that "newest" goes by timestamp. If a leader's clock ran ahead while 10,000 codes were
-	// redeemed, those redemptions look newer than later ones, which the report may then leave out.
+	// Suppose that the node has more redemptions than it reports. If the cluster has one of the reported
+	// redemptions, that one happened before the split, so the cluster has all older ones too. If the cluster
+	// has none of them, it assumes that it also missed older ones.
+	//
+	// Known limit: the node finds the newest redemptions by their timestamps. If a leader's clock ran ahead
+	// while 10,000 codes were redeemed, those redemptions look newer than later ones, which the report may
+	// then leave out.
 	maxReportedRedemptions = 10_000
 	// reportPageBytes is the size of the keys and values at which a page of revocations is full. It
 	// bounds the memory of both nodes, and the time that the cluster needs for one page.

@@ -67,8 +67,8 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 // restore merges the backup's list into the cluster's, so it may ban a code that the cluster has issued.
 // Pass the rows of all key spaces, ordered by id, and call [Merger.Finish] first.
 //
-// Only a cluster that is not yet upgraded to cmdset.SparedCodes uses this method, when it restores a backup
-// with log entries that the cluster lacks. In an upgraded cluster, a restore leaves such codes valid.
+// A restore calls this method only if the cluster is not yet upgraded to cmdset.SparedCodes, and only if the
+// backup has log entries that the cluster lacks. In an upgraded cluster, a restore leaves such codes valid.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

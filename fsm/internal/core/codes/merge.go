@@ -98,12 +98,11 @@ func NewMerger(draft *store.Draft) *Merger {
 const maxLoadedRows = 10_000
 
 // Finish merges the backup's voucher codes into the restored state. It reads the rows that the restore has
-// set aside under temporary keys ([PendingKey]), and drops any row whose key space is not listed in the first
-// argument.
+// set aside under temporary keys ([PendingKey]), and drops any row whose key space is not in spaces.
 //
 // If logLost is set, or if the backup had a change that the cluster lacked, Finish assumes that log entries
 // were lost. Those entries may have redeemed codes, which could now be spent twice. Finish therefore makes
-// all listed key spaces refuse redemptions until an admin resumes them.
+// all those key spaces refuse redemptions until an admin resumes them.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]

@@ -11,9 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Package dedup normally answers a retried request for a batch. But a backup has no stored answers, and a disaster
-// puts those of small key spaces in doubt. The retry would then issue a second batch, and both would be valid. So each
-// batch also stores a hash of its idempotency key, and the rows of the kind requestRows index the batches by that hash.
+// This file keeps a retried request from issuing a second batch of voucher codes. Normally package dedup
+// answers a retry with the stored answer of the first attempt. But that answer is not always available:
+// backups do not include stored answers, and after a loss of writes, kgs stops using them for small key
+// spaces. The retry would then issue a second batch, and the codes of both batches would be valid.
+//
+// So each batch also stores a hash of its request's idempotency key. The rows of the kind requestRows map
+// that hash to the batch, so that Table.Take can recognize the retry and refuse it.
 
 // retryWindow is how long an idempotency key names its batch. It equals dedup.RecordKept, so a job that uses the
 // same key on every day gets a new batch as soon as the stored answer has expired.

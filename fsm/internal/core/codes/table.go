@@ -143,12 +143,12 @@ func (t *Table) nextBatchID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease reserves op.Count keys as voucher codes. Keys are numbered, and lease returns the reserved numbers as
-// two lists of ranges, which differ in how they treat keys that contain a blocked word:
+// lease reserves op.Count keys as voucher codes, and returns their numbers as two lists of ranges. For
+// example, it reserves the numbers 0 to 99, and key 50 contains a blocked word:
 //
-//   - result.Grants is for computing the client's codes. Its ranges are normally split to leave out such
-//     keys.
-//   - spans is for storage. Its ranges include such keys, so there are fewer ranges to store.
+//   - result.Grants has 0 to 49 and 51 to 99. The client's codes are computed from this list. (Before
+//     cmdset.Exclusions, the list includes key 50.)
+//   - spans has 0 to 99. This list is stored, because it needs fewer ranges.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}

@@ -3,8 +3,8 @@
 // A disaster is an event after which callers may hold keys that the cluster knows nothing about. There are three
 // kinds:
 //
-//   - a recovery, in which the cluster continues from one surviving node, or an admin's statement that all disks
-//     were put back (package downtime);
+//   - a recovery, in which the cluster continues from one surviving node, or a rollback of all disks that an
+//     admin declares (package downtime);
 //   - a repair of a damaged log that loses entries;
 //   - a restore in which the backup comes from a different log than the cluster's, or for which the admin gives a
 //     floor (a key number below which kgs never issues a key again).
@@ -39,13 +39,16 @@
 //  5. A key in the admin's list is never issued: it is excluded, or it is used and can never become unused. That
 //     includes longer keys, because the lost writes may have grown the key space. A new key space that has these
 //     longer keys inherits their exclusions.
-//  6. In a suspended key space, the margin only guards against keys that the admin's list misses. So the margin
-//     burns at most half of the remaining keys ([Cap]). Only an admin's floor burns more.
-//  7. The list does not say who holds a key. So after a disaster, a retried request does not get the stored keys
-//     of its first attempt if the key space is small (package dedup). Nor can a caller give back somebody else's
-//     keys with an old receipt, the signed proof that it was given keys. A recovery replaces the signing secret,
-//     with a different result even for two recoveries from the same state (package receipts). A restore skips the
-//     lease ids that old receipts may name ([SkippedLeases]).
+//  6. In a suspended key space, the margin only guards against keys that the admin's list misses. So kgs
+//     limits the margin to half of the remaining keys ([Cap]). It burns more only if the admin gives a higher
+//     floor.
+//  7. Records from before a disaster cannot give a caller access to somebody else's keys, although the
+//     admin's list does not say who holds a key. In a small key space, a retried request does not get the
+//     stored keys of its first attempt (package dedup). And an old receipt, the signed proof that a caller
+//     was given keys, cannot give back keys that now belong to somebody else. For that, a recovery replaces
+//     the signing secret (package receipts), and even two recoveries from the same state get different
+//     secrets. A restore keeps the secret, but skips the lease ids that old receipts may name
+//     ([SkippedLeases]).
 //
 // Nothing here depends on a clock being right. Each recovery or restore command has a flag that says whether it
 // is a disaster. Older releases never set that flag, so replaying their logs suspends nothing.

@@ -1,18 +1,20 @@
-// Package downtime pauses small key spaces and redemptions after a long downtime, until an admin has said what
-// happened. It owns the fields LastStamp, MaxDowntime and Pause of the cluster's state.
+// Package downtime guards against a rollback of all disks. After a long downtime, it pauses small key spaces
+// and the redemption of vouchers, until an admin says whether the disks were rolled back. It owns the fields
+// LastStamp, MaxDowntime and Pause of the cluster's state.
 //
-// If somebody puts back last night's snapshots of all disks, the cluster forgets the keys that it issued today, and
-// the vouchers that were spent. No node can prove that. From the inside, it looks like a power cut that lasted as
-// long as the snapshot is old. So kgs asks. The admin answers with ResumeCluster, which either just ends the pause,
-// or declares a disaster (package disaster).
+// If somebody restores last night's snapshots of all disks, the cluster forgets the keys that it issued
+// today, and the vouchers that were spent. The nodes cannot tell this from a power cut that began last night.
+// So kgs pauses, and asks the admin. The admin answers with the command ResumeCluster, which either just ends
+// the pause, or declares a disaster (package disaster).
 //
 // # The rule
 //
-// An entry's time is its stamp. A new leader's first stamped entry says when the leader's process started, and what
-// its limit is (pb.NewLeader). That entry begins a pause if all of this is true:
+// Log entries carry the leader's time, called the stamp. Each leader has a limit, the longest downtime that
+// it accepts without asking (--max-downtime). A new leader's first stamped entry has that limit, and the time
+// at which the leader's process started (pb.NewLeader). The entry begins a pause if all of this is true:
 //
-//   - The previous stamp is older than the limit. The limit is the larger of the leader's own and that of the
-//     previous leader. A leader whose limit is [Never] begins no pause.
+//   - The previous stamp is older than both the new leader's limit and the previous leader's limit. A leader
+//     whose limit is [Never] begins no pause.
 //   - The leader's process started after the previous stamp.
 //   - The cluster has a small key space, or one with vouchers.
 //
@@ -20,15 +22,17 @@
 //
 // Suppose that the snapshots are from 02:00, and are started at 14:00.
 //
-//  1. Their last stamp is from 02:00 or earlier, and every process starts at 14:00. So the rule holds for whichever
-//     node leads. The replicated clock would not do, because it stays ahead once a wrong clock has moved it.
+//  1. The last stamp in the snapshots is from 02:00 or earlier, and every process starts at 14:00. So the
+//     rule holds for whichever node leads. (The rule does not use the replicated clock, because that clock
+//     stays ahead once a leader with a wrong time has moved it.)
 //  2. Only an entry with a stamp leases keys or redeems a code, and a new leader's buffers are empty. An entry with
 //     the time 0 only gives keys back, and changes nothing here. So nothing is issued before the first stamped entry.
 //  3. That entry begins the pause before its commands run, and in the same step as it replaces the stamp. If the
 //     entry is committed, every later leader has the pause. If it is lost, the stamp is still that of 02:00, and the
 //     next leader's first entry decides again. No crash or election leaves a new stamp without the pause.
 //  4. During the pause, a small key space leases no keys and gives none to links or vouchers, and no code is
-//     redeemed. A retry still gets its stored answer, which is from before the snapshot, and so is true either way.
+//     redeemed. A retry still gets its stored answer, which is older than the snapshot, and so is correct
+//     with or without a rollback.
 //  5. Only ResumeCluster, a recovery, or a restore that is a disaster ends the pause. A second downtime does not,
 //     nor does a leader with another limit.
 //
@@ -37,9 +41,10 @@
 //
 // # Why an ordinary day does not ask
 //
-// An idle leader writes an empty entry after a tenth of its limit ([KeepAliveAfter]), and the next leader applies
-// at least that limit. So the stamp is fresh at a failover or a rolling restart, even one that lowers the setting.
-// A network cut lets the stamp grow old, but the processes then are older still.
+// An idle leader writes an empty entry whenever a tenth of its limit has passed ([KeepAliveAfter]). So the
+// last stamp is recent at a failover or a rolling restart. That holds even if the restart lowers the setting,
+// because the previous leader's limit still counts. During a network partition, the last stamp does grow old.
+// But the processes started before that stamp, so no pause begins.
 //
 // # What goes unnoticed
 //

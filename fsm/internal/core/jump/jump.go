@@ -55,10 +55,10 @@ const (
 // When log entries are lost, the cluster must discard every key that they may have issued. If the leaders
 // that wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
 //
-// Adding Range once is enough, however often those leaders skipped, reserved and gave back keys. For example, take
-// a million keys, of which the surviving log has generated the first 200,000, that is, made them available for
-// issuing. Suppose that the lost leaders never had more than 1,000 keys in use beyond those that the surviving log
-// shows as used. Then these leaders reached at most 1,000 + 50,000 free keys past the first 200,000.
+// Adding Range once is enough, however often those leaders skipped. For example, the surviving log has
+// reached key number 200,000 of a million. Suppose that the lost leaders never had more than 1,000 additional
+// keys in use at a time. Each skip landed within the lowest 50,000 free keys, so they got at most 50,000 +
+// 1,000 free keys beyond number 200,000.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 // step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a
@@ -72,8 +72,8 @@ func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 // for example 500 to 49,500 if size is a million.
 //
 // The result is smaller if the leader would skip many aliases (keys that users chose themselves), because
-// each costs a write. The last two arguments say how many keys are not generated yet, and how many of those
-// are aliases.
+// each costs a write. ungenerated is the number of keys that kgs has not reached yet, and aliases is the
+// number of aliases among them.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
 	// A jump wraps around after Range(size) positions. Avoid distances near 0 and near Range(size), because
 	// both would land close to the starting point, where the forgotten keys are most likely to be.
@@ -89,8 +89,8 @@ func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
 }
 
 // limitByAliases returns how many keys a new leader may skip: distance, or fewer if the leader would skip
-// more than about maxAliases aliases (keys that users chose themselves). The last two arguments say how many
-// keys are not generated yet, and how many of those are aliases.
+// more than about maxAliases aliases (keys that users chose themselves). ungenerated is the number of keys
+// that kgs has not reached yet, and aliases is the number of aliases among them.
 //
 // Without this limit, a skip could hold up all other writes for too long. The skipped keys are stored as
 // ranges, and each alias splits a range, which costs one more row to write.

@@ -36,9 +36,10 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// If the alias is a key of a case-insensitive key space, record its exact spelling. For example, once
-	// a.example has a link "SALE24", b.example may get a link of that name too. But canShareAlias allows that
-	// only if it finds the first link, and it searches only the default domain and these records.
+	// If the alias is a key of a case-insensitive key space, write a marker row for it. Other domains need
+	// the marker to share the name. For example, a.example gets a link "SALE24", and b.example later asks for
+	// the same name. canShareAlias allows that only if it finds the first link, and it finds links outside
+	// the default domain only by their markers.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -165,10 +166,11 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 // issuingLease returns the row of the lease (a leader's reservation of keys) that contains the key with number
 // pos. ok is false if no client can have received that key, which means that the caller has guessed it.
 //
-// Reserved keys wait in the leader's buffer until they are handed out. The leader has already refused the key if
-// it was in the buffer, but that check misses reserved keys that were still on their way there. So the leader
-// passes bufferedTo, the index of the last reserving log entry that its check covered. For example, if entries 50
-// and 60 reserve keys and bufferedTo is 50, issuingLease rejects the keys of entry 60.
+// Reserved keys wait in the leader's buffer until they are handed out. Before it proposes the link, the
+// leader refuses a key that is still in the buffer. But that check misses keys that were reserved and had not
+// reached the buffer yet, so issuingLease rejects those. bufferedTo is the log index of the last lease that
+// had reached the buffer. For example, if entries 50 and 60 reserve keys and bufferedTo is 50, issuingLease
+// rejects the keys of entry 60.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease *pb.Used, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
@@ -243,8 +245,8 @@ func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.
 // of keys, shows that it was given the key before the cluster lost writes. That harms nobody else, because kgs
 // never issues a burned key again.
 //
-// The check needs the id of the key's last lease (reservation), row.Lease. A restore keeps that id when it burns
-// a leased key. For all other burned keys, the id is 0.
+// The receipt must not be older than the key's last known lease (reservation), or the key may have gone to
+// somebody else. row.Lease has the id of that lease if a restore burned a leased key, and is otherwise 0.
 func (t *Tables) provesBurned(op *pb.CreateLink, tier *tier, pos uint64) bool {
 	state := t.tx.State
 	row := tier.holderAt(pos)

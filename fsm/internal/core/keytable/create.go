@@ -271,12 +271,13 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 }
 
 // ProtectIfNew turns on WritersNeedReceipt for the default key space of a new cluster. With that setting, a
-// caller with the role write can create a link under an issued key only by showing the key's receipt.
+// caller with the role write needs a key's receipt to create a link under the key.
 //
-// Other key spaces get the setting when they are created. But Init creates the default key space while the
-// cluster still uses the first version of the log commands, which lacks the setting. So ProtectIfNew runs when a
-// cluster switches from that version straight to cmdset.WritersReceipts or later. If the cluster has already
-// reserved keys, it is not new, and keeps its settings.
+// Other key spaces get the setting when they are created. The default key space cannot, because every cluster
+// starts with the first command set (version of the log commands), which lacks the setting. So ProtectIfNew
+// runs a moment later, when the cluster switches from the first command set straight to
+// cmdset.WritersReceipts or a later one. It does nothing if the cluster has already reserved keys, because
+// such a cluster is not new.
 func (t *Tables) ProtectIfNew() {
 	if tiers := t.byName[spacerow.Default]; tiers != nil && t.tx.State.NextLease <= 1 {
 		lastOf(tiers).row.WritersNeedReceipt = true

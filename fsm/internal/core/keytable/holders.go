@@ -118,9 +118,9 @@ func (r *holderReader) rowAt(tierID uint32, pos uint64) (_ *pb.Used, err error) 
 // for a caller). A missing record normally means that the caller gave the key back, but after such a restore
 // it proves nothing. row is the key's current row of used_keys, or nil. leasedAt is the lease's log index.
 //
-// When in doubt, mayHideLease reports true. At worst, a caller that retries its request then gets back a key
-// that it had returned. That is harmless: mayHideLease reports true only for a "burned" key, which no other
-// caller can ever get.
+// When in doubt, mayHideLease reports true. The worst result is that a caller retries its request, and
+// receives a key that it had given back. That causes no duplicate, because mayHideLease reports true only for
+// burned keys, which kgs never gives to another caller.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false
@@ -130,13 +130,14 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	// A restore burns leased keys, but normally saves their leases in held_keys. If it does not, it adds itself
-	// to state.Recoveries. So the lease may have been erased if that list has grown since the lease.
+	// The key is burned, and held_keys has no lease for it. A restore may have erased the lease. Every
+	// restore that does so adds an element to state.Recoveries, so check whether that list has an element
+	// that is newer than the lease.
 	//
-	// state.Recoveries also lists the recoveries from a surviving node, which erase no leases. If such a recovery
-	// burned this key, the lease had already ended. To tell the two apart, compare log indexes: a row that a
-	// recovery burned has the index of that recovery, whereas a row that a restore burned normally has an earlier
-	// index than the restore.
+	// But the list also has the recoveries from a surviving node, which burn only keys that are not leased.
+	// If such a recovery burned this key, the caller really gave the key back. A row that a recovery burned
+	// has exactly that recovery's log index. A row that a restore burned normally has an earlier index than
+	// the restore.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

@@ -12,16 +12,21 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// A key space can have excluded keys of a length to which it has not grown. Another key space may take that length
-// first, and then inherits those exclusions.
+// This file passes excluded (banned) keys from one key space to another. An admin can exclude keys that are
+// longer than a key space's current keys. If a second key space starts to use that length, it must not issue
+// those keys either, so it inherits the exclusions.
 //
-// For example, orders grows from 6 to 7 digits, and a disaster loses the growth. The admin resumes orders with a
-// list that has the keys of 7 digits, and later creates orders2 with 7 digits. Without the exclusions of orders,
-// orders2 would issue the listed keys again.
+// For example, the key space "orders" grows from 6 to 7 digits and issues some keys. Then the cluster loses
+// those writes, so "orders" has 6 digits again. The admin excludes all keys in use from "orders", including
+// those of 7 digits. Later the admin creates "orders2" with 7 digits. Unless it inherits the exclusions,
+// "orders2" issues those keys again.
 //
-// Inheriting is the second stage of the search that prepares a new tier (see Tables.prepareTier). So the work is
-// spread over several commands, and the tier issues no key until the work is done. If orders2 exists before the
-// admin resumes orders, each command that excludes keys passes them on.
+// There are two cases:
+//
+//   - "orders2" is created after the exclusions. It copies them in steps, and issues no key until it has them
+//     all (see Tables.prepareTier).
+//   - "orders2" exists already. Each command that excludes keys from "orders" also excludes them from
+//     "orders2" (see passOnExclusions).
 
 // inheritingMark begins the field ClaimFrom of a tier that is inheriting. The name of the other key space and the
 // position of its next excluded key follow. No link ID begins with this character.

@@ -27,8 +27,9 @@ type Proof struct {
 // Normally any client may present a receipt, even one that was issued to somebody else. The exception is a
 // receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.
 //
-// The Proof signs its short receipts with the secret that verified the original receipt. So if the original has
-// an earlier secret, which permits links but not giving keys back, the short receipts have the same restriction.
+// A Proof can sign short receipts for some of the keys. It signs them with the secret that verified the
+// original, so they permit no more than the original does. For example, a receipt under an earlier secret
+// permits links, but cannot give keys back.
 func (s *Spaces) OpenProof(owner string, current []byte, earlier []*pb.EarlierSecret, signed []byte) *Proof {
 	receipt, secret := receipts.OpenWithAny(owner, current, earlier, signed)
 	if secret == nil {

@@ -115,8 +115,8 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 
 // Obstacles helps to decide whether a key space can grow, that is, move on to keys that are one character
 // longer. Growth is normally refused if one of the longer keys could also be a key of another key space.
-// Obstacles returns the rows of the key spaces with which that could happen. A key space has one row for each
-// of its key lengths, and the argument is the row for the longest keys so far.
+// Obstacles returns the rows of the key spaces with which that could happen. last is the growing key space's
+// row with the longest keys.
 //
 // The caller must still check each row, because some key spaces (Standalone) may share keys with others. The
 // result is cached, so the caller must not modify it.

@@ -67,11 +67,13 @@ func (s *Spaces) BeganSmall(name string) bool {
 	return tiers != nil && tiers[0].Perm.Size() < disaster.LargeKeyspace
 }
 
-// staysUsed reports whether a position is used, and can never become unused again. A key in use at such a position
-// needs no row in excluded_keys.
+// staysUsed reports whether the key numbered pos is marked as used, and can never become unused again. If an
+// admin lists such a key as being in use, Exclude need not write a row to excluded_keys for it.
 //
-// A margin (positions burned as a precaution) of a recovery or of a new tier is an exception. If this cluster loses
-// a split brain, it does not report those margins to the winner, but it does report its exclusions.
+// staysUsed returns false for a key that was burned only as a safety margin, by a recovery or at the start of
+// a new tier. Such a key stays used too, but it still needs the row. If this cluster later loses a split
+// brain, it tells the winner about its excluded keys, but not about those margins. Without the row, the
+// winner could issue the key.
 func (tr *tier) staysUsed(pos uint64) bool {
 	// Only aliases are used above the high-water mark, and findExclusion handles those.
 	if pos >= tr.row.HighWaterMark {

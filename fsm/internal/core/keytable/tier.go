@@ -81,8 +81,8 @@ func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.S
 func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
 // expect asserts that the key tables are consistent. If ok is false, it stops the state machine, because
-// continuing could issue a key twice. The last two arguments go into the error message, for example:
-// positions 10 to 19 of "default" are unused, and used too.
+// continuing could issue a key twice. run and found go into the error message, for example: positions 10 to
+// 19 of "default" are unused, and used too.
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

@@ -139,9 +139,9 @@ func (b *boundKeys) watch(added watchedRun) {
 		return
 	}
 
-	// Make room for the new bitmap. No kind of lease may fill more than half of the slots, so that a burst of
-	// one kind cannot evict all other bitmaps. Leases for single requests (direct leases) are one kind. Leases
-	// that refill the leader's buffer form a separate kind for each key space and key length.
+	// Make room for the new bitmap. Each kind of lease may fill at most half of the slots, so that a burst of
+	// one kind cannot evict all other bitmaps. All leases for single requests (direct leases) count as one
+	// kind. The leases that refill the leader's buffer count as one kind per tier.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.tier == added.tier) {

@@ -18,8 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Record notes in the cluster's state that log entries may have been lost just before the current entry.
-// During a restore, pass the losses that the backup has recorded as inBackup.
+// Record notes in the cluster's state that log entries may have been lost just before the current entry. For
+// a restore, inBackup is the backup's own list of such losses.
 //
 // The record prevents duplicate keys. The lost entries may have created a key space and issued its first
 // keys, and an admin may create the same key space again. So from now on, every new key space skips its first
@@ -52,10 +52,10 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther is the variant of [Record] for merging a backup into this cluster, normally a backup of another
-// cluster. The entries that the other cluster wrote after the backup are missing here, and may have issued
-// keys. So they count as one loss of log entries, in addition to the losses that the backup lists. The more
-// losses a cluster has counted, the more keys its new key spaces skip.
+// RecordOther is [Record] for a restore that merges a backup into this cluster, normally a backup of another
+// cluster. That cluster may have issued keys after the backup, in log entries that are missing here. So
+// RecordOther counts one loss of log entries more than the backup lists. The count matters because new key
+// spaces skip more keys for each loss.
 //
 // Unlike Record, RecordOther does not count the same loss again when several backups of one cluster are
 // merged. For example, a backup that lists 2 losses raises this cluster's count to 3, unless it is higher
@@ -107,9 +107,10 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// Two entries with the same index can still differ. For example, the backup ends with entry 50 of
-		// term 3. The cluster was recovered from n3, which had missed term 3 and still had an uncommitted
-		// entry 50 of term 2 (own.LastTerm). The two logs then share at most the entries up to 49.
+		// The backup's last entry may differ from this cluster's entry at the same index. For example, the
+		// backup ends with entry 50 of term 3. The cluster was recovered from n3, which had missed term 3 and
+		// still had an uncommitted entry 50 of term 2 (own.LastTerm). The two logs then share at most the
+		// entries up to 49.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}
@@ -140,8 +141,8 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 }
 
 // IsAhead reports whether a backup of this cluster contains log entries that the cluster has since lost. In
-// that case, the cluster cannot know which keys it issued after the backup. The last argument is the index of
-// the cluster's last log entry.
+// that case, the cluster cannot know which keys it issued after the backup. index is the index of the
+// cluster's last log entry.
 //
 // Any of three signs shows such a loss: the backup's log is longer than the cluster's, its counter of
 // key reservations (NextLease) is higher, or the two logs diverge before the end of the backup.
@@ -151,10 +152,13 @@ func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool
 		SharedUntil(state, backup) < backup.Index
 }
 
-// IsLonger reports whether the log of a backup is longer than one that ends at index, and has so many empty entries.
+// IsLonger reports whether a backup's log is longer than the cluster's log, either in total or without
+// counting empty entries. index is the index of the cluster's last entry, and empty is the number of its
+// empty entries.
 //
-// Empty entries must not hide a loss. For example, a backup ends at index 1,000, and the disks are put back to index
-// 900. After an idle day, the log has reached index 1,140, but still lacks 100 entries of the backup.
+// The second comparison is needed because an idle leader writes empty entries, which could hide a loss. For
+// example, a backup ends at index 1,000, and the disks are rolled back to index 900. After an idle day, the
+// log has reached index 1,140, but it still lacks 100 entries of the backup.
 func IsLonger(backup *pb.BackupHeader, index, empty uint64) bool {
 	return backup.Index > index || backup.Index+empty > index+backup.EmptyEntries
 }

@@ -18,9 +18,9 @@ import (
 // maxEarlier is the number of disasters for which a receipt still permits links.
 const maxEarlier = 32
 
-// NextSecret derives the secret that signs receipts after a recovery from the previous secret. Nobody can compute
-// the result from receipts. disaster is an id that is unique to this recovery. It is 0 if the recovery only makes
-// a copy of a cluster, or was written by an older release.
+// NextSecret returns the secret that signs receipts after a recovery. It derives the new secret from the
+// previous one, in a way that holders of receipts cannot reproduce. disaster is an id that is unique to this
+// recovery. It is 0 if the recovery only makes a copy of a cluster, or was written by an older release.
 //
 // The id matters because two recoveries can start from the same state, for example from one disk snapshot. Both
 // clusters then use the same ids for their next leases (reservations of keys). If they also had the same secret,
@@ -44,13 +44,14 @@ func Current(state *pb.ClusterState) *pb.EarlierSecret {
 	}
 }
 
-// ForBackup returns what a backup stores of the cluster's current and earlier secrets for receipts. For each
-// secret, it includes only the derived link secret, which can verify a receipt for creating links, but cannot
-// sign a receipt for giving keys back.
+// ForBackup returns the secrets for receipts in the form in which a backup stores them. It leaves out the
+// cluster's current and earlier secrets themselves, and includes only the "link secret" that is derived from
+// each. A link secret can verify a receipt for creating links, but cannot sign a receipt for giving keys
+// back.
 //
-// Anybody who has a backup can compute every key. With the full secret, that person could also forge receipts,
-// and give back other callers' keys. Earlier secrets are just as sensitive, because each secret is derived from
-// the previous one.
+// The reason is that anybody who has a backup can compute every key. With the current secret, that person
+// could also forge receipts, and give back other callers' keys. An earlier secret is just as dangerous,
+// because the current secret is derived from it.
 func ForBackup(state *pb.ClusterState) []*pb.EarlierSecret {
 	all := Keep(state.EarlierReceiptSecrets, Current(state))
 	for i, e := range all {
@@ -142,12 +143,12 @@ func openFirstHalf(linkSecret, signed []byte) (Receipt, error) {
 // under the key numbered pos. It returns false if the state shows that the key may have gone to somebody else. It
 // cannot tell whether the holder gave the key back in the lost entries.
 //
-// signer is the earlier secret that signed the receipt. knownLease is the id of the key's last known lease
-// (reservation), or 0 if the key was free or had been given back when it was burned (marked as used for good).
+// signer is the earlier secret that signed the receipt. knownLease is the id of the lease (reservation) that
+// had the key when the key was burned (marked as used for good). It is 0 if no lease had the key then.
 //
 // For example, the surviving log ends with lease 7, and knownLease is 0. A receipt for lease 9 is accepted,
-// because that lease was in the lost entries. A receipt for lease 5 is not, because its holder must have given
-// the key back.
+// because that lease was in the lost entries. A receipt for lease 5 is not, because the surviving log
+// includes lease 5, and shows that this lease no longer had the key.
 func NamesLastHolder(r Receipt, signer *pb.EarlierSecret, pos, knownLease uint64) bool {
 	lease, listed := LeaseOf(r, pos)
 	switch {

@@ -3,10 +3,10 @@
 // that the surviving group does not issue them again.
 //
 // For example, an admin recovers n3 by mistake while the other nodes still run. The recovery makes n3 skip a
-// safety margin of keys, and n3 then issues 1,000 keys. When n3 stops, it reports the keys that it reserved since
-// the two groups split. The surviving group marks those keys as used for good. It can still issue the keys in
-// n3's margin, and the free keys with lower numbers. The losing group reports its margin too only if both groups
-// come from recoveries.
+// safety margin of keys, and n3 then issues 1,000 keys. When n3 stops, it reports the keys that it reserved
+// since the two groups split. The surviving group marks those keys as used for good. It can still issue the
+// keys in n3's margin, and the free keys with lower numbers. As an exception, if both groups were started by
+// a recovery, the losing group reports its margin too.
 //
 // The reported keys are stored in the table foreign_keys, as ranges of positions (a position is a key's
 // number). There is one row for each key space and key length. This package only computes the rows. Package

@@ -65,8 +65,8 @@ func ClaimStart(row *pb.Keyspace) string {
 // because a user can choose any key for a link. For example, kgs has generated the keys numbered 0 to 999
 // (row.HighWaterMark is 1,000), and a user chooses the key numbered 5,000. ClaimedAhead then returns 1.
 //
-// kgs skips these keys when it reaches them, so callers need the count to estimate which key numbers a request
-// will use. A chosen key stays in the count even if a restore later blocks it for good.
+// kgs skips these keys when it reaches them, so callers need the count to estimate which key numbers a
+// request will use. Such a key stays in the count even if a restore later drops its link and burns the key.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the high-water mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()
@@ -74,8 +74,8 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 }
 
 // Offset returns how many keys of a key space are shorter than the keys of the given row. A key space has one
-// row for each key length, and isLast reports whether the given row is the one with the longest keys. The
-// second argument must list the rows of all key spaces, ordered by id.
+// row for each key length, and isLast reports whether the given row is the one with the longest keys. rows
+// must list the rows of all key spaces, ordered by id.
 //
 // Each row numbers its keys from 0, but admins use one numbering across all lengths. The offset converts
 // between the two. For example, if there are 1,000,000 keys of the shortest length, the admin's number

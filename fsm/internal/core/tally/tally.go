@@ -2,7 +2,7 @@
 // up. It only does arithmetic on stored counters.
 //
 // kgs does not count issued keys directly. It takes the number of keys that are marked as used, and subtracts
-// those that are not issued:
+// the keys that are used without being issued:
 //
 //   - Some keys were discarded as a precaution (burned), were banned by an admin, contain a blocked word, or
 //     were chosen by users for their links. A [pb.Tally] counts these four kinds. It is stored in the key
@@ -102,8 +102,8 @@ func Begin(tiers []*pb.Keyspace, now int64) *pb.Tally {
 	return tally
 }
 
-// AfterRestore returns a key space's usage counters, updated for a restore. The two slices hold the key
-// space's rows, one for each key length, as they were before the restore and as they are after it.
+// AfterRestore returns a key space's usage counters, updated for a restore. before and after hold the key
+// space's rows, one for each key length, from before and after the restore.
 //
 // A restore marks keys as used without handing them to anybody. AfterRestore counts those keys as burned
 // (discarded), so that they do not appear to be issued. It also clears the counts of excluded (banned) keys,
@@ -140,7 +140,8 @@ func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 }
 
 // AddExclusions updates the counts of excluded keys (keys that an admin has banned) for one key length. nth
-// selects the length, where 0 is the shortest. The last two arguments are added to these counts:
+// selects the length, where 0 is the shortest. The arguments rows and ahead are added to the counts of the
+// same names:
 //
 //   - Rows counts all excluded keys.
 //   - Ahead counts only the excluded keys that are still free, which kgs has yet to skip when it issues keys.
