@@ -132,9 +132,10 @@ func (c *attemptContext) Err() error {
 	}
 }
 
-// Value implements context.Context. Once Done has been called, the Done channel belongs to c.joined, so Value
-// must ask c.joined too. When a child context is derived from c, package context calls Value to find the
-// owner of that channel. If it does not find the owner, it starts an extra goroutine to watch the channel.
+// Value implements context.Context. It asks c.joined if that exists, to make child contexts of c cheaper.
+// When package context derives a child, it calls Value to find the context that owns the Done channel, which
+// is c.joined. If package context does not find that owner, it starts an extra goroutine to watch the
+// channel.
 func (c *attemptContext) Value(key any) any {
 	c.mu.Lock()
 	joined := c.joined

@@ -112,9 +112,11 @@ func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 }
 
 // sendKeyCalls sends the calls to the leader in one RPC, and answers each call. It merges consecutive calls
-// for the same key space into one request, which the leader grants in full or not at all. A merged request
-// can fail although some of its calls would succeed, for example if the key space has few keys left, or one
-// caller's token was revoked. So after a permanent refusal, a second RPC sends those calls unmerged.
+// for the same key space into one request, which the leader grants in full or not at all.
+//
+// A merged request can fail although some of its calls would succeed alone, for example if the key space has
+// few keys left, or if one caller's token was revoked. So if the leader permanently refuses a merged request,
+// sendKeyCalls sends its calls again in a second RPC, as separate requests.
 func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	// Drop the calls whose callers have given up. claim.Take succeeds only once, here or in wait,
 	// so the other callers can no longer withdraw their calls.

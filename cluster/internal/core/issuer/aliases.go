@@ -15,14 +15,14 @@ import (
 // reserved keys as used, so it would refuse the alias, although nobody has the key yet. The leader therefore
 // first releases the key: it writes a log entry that marks the key as unused again.
 //
-// "summer" still cannot go both to the alias and to a client that requests keys (docs/testing lists this
-// guarantee as P1 and P4):
+// The release is safe: "summer" cannot both become the alias and be issued as a key (guarantees P1 and P4 in
+// docs/testing). These rules ensure that:
 //
 //   - If a client takes the key from the buffer first, the key stays used, and the alias is refused.
 //     Otherwise the leader removes the key from the buffer before the release, so no client can take it.
-//   - During the release, the key still looks used. A client might pretend that it was given the key, and ask
-//     for a link under it. The leader knows that it gave the key to nobody, and refuses. That matters because
-//     the release does not check for links.
+//   - Until the release is applied, the key still looks used. A client might pretend that it was given the
+//     key, and ask for a link under it. The release would not notice that link. So the leader, which knows
+//     that it gave the key to nobody, refuses such a request.
 //   - The key goes back into the buffer only if the release has definitely failed.
 //   - The release names the reservation that it undoes. The state machine frees the key only if the key still
 //     belongs to that reservation, and the reservation was made in the current raft term.

@@ -8,8 +8,9 @@
 //
 // Each key space (a named set of possible keys) has its own buffer. When a buffer runs low, the issuer
 // refills it with another lease. If unused_keys has too few keys, the issuer first has the state machine
-// generate more, or continue with longer keys. If neither is possible, the key space is exhausted.
-// The leader of a new cluster leases nothing before the first request, so that a restore can still replace it.
+// generate more, or continue with longer keys. If neither is possible, the key space is exhausted. The leader
+// of a new cluster leases nothing before the first request, so that an admin can still restore another
+// cluster's backup into it.
 //
 // For what these commands do to the tables, see [github.com/kgs-cluster/kgs/fsm/internal/core/keytable]. In
 // this package, a string named space is the name of a key space, and "" is the default one.

@@ -9,9 +9,9 @@ import (
 // This does not compile unless a chunk fits into one command, which lateReleases relies on.
 const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 
-// Leftovers returns commands that mark as unused again the keys that this node had reserved, but not handed
-// out, when it lost leadership (see [Issuer.Close]). The node sends the commands to the new leader, so that
-// the keys are not wasted. A second call returns no commands.
+// Leftovers returns commands that give back the keys that were left in this node's buffers when it lost
+// leadership (see [Issuer.Close]). The node sends the commands to the new leader, which marks the keys as
+// unused again, so that they are not wasted. A second call returns no commands.
 //
 // This cannot cause a key to be issued twice. Keys that were handed out, or lent to a new link, had left the
 // buffers before Close, and a closed buffer takes none back. The node will never hand the remaining keys out

@@ -38,9 +38,9 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases makes the state machine count the keys that an earlier leader left in its buffers as
-// lost. For each key space that still shows such keys as buffered, it proposes a command that gives back zero
-// keys. The command frees nothing, but makes the state machine notice the change of leader.
+// proposeEmptyReleases updates the statistics of lost keys, which are the keys that an earlier leader left in
+// its buffers. For each key space that still shows such keys as buffered, it proposes a command that gives
+// back zero keys. The command frees nothing, but makes the state machine notice the change of leader.
 //
 // allCounted is true if no key space needed such a command.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {

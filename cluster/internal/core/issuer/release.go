@@ -222,9 +222,9 @@ func releaseCommand(op *pb.Release) *pb.Command {
 // back the keys that they did not use, and then for refills in progress. Both waits have a timeout. The
 // caller must first stop new requests and refills by pausing the leader.
 //
-// Call Quiesce before a leadership transfer, to avoid wasting keys. Normally Release then gives the buffered
-// keys back, but a leader with a slow disk may skip Release and send those keys to the next leader instead
-// (see Leftovers). A key that has not reached a buffer by then is wasted.
+// Call Quiesce before a leadership transfer, because only keys that are in a buffer can be given back. A key
+// that is still on its way there is wasted. The buffered keys are normally given back by Release. A leader
+// with a slow disk may skip Release, and send them to the next leader instead (see Leftovers).
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

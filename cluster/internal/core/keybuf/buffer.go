@@ -122,9 +122,9 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 // Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. A
 // buffer is replaced after its key space got longer keys or was restored from a backup.
 //
-// b.known is the last log entry that reserved keys for the buffer. Keys from later entries cannot have been
-// handed out yet, so the state machine refuses a link under such a key as guessed. If b.known were lost, every
-// key that the old buffer handed out in this term would look guessed too.
+// b.known must survive because it is used to detect guessed keys. It names the last log entry that reserved
+// keys for the buffer, and a key from any later entry counts as guessed. Without b.known, every key that the
+// old buffer handed out in this term would look guessed, and clients could not create links under those keys.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return

@@ -161,8 +161,8 @@ const (
 	// slice of chunks (runs of keys with consecutive numbers), and inserting a chunk shifts all later ones. So
 	// once there are this many chunks, restore throws keys away rather than insert another chunk.
 	//
-	// A small key space cannot afford to lose keys. Its buffer holds up to 10,000 keys, and so at most 10,000
-	// chunks, which is below this limit.
+	// The limit is high enough that a small key space, which cannot afford to lose keys, never reaches it.
+	// Such a key space buffers at most 10,000 keys, and so has at most 10,000 chunks.
 	maxRestoredChunks = 1 << 14
 	// restore joins chunks up to maxJoinedKeys keys.
 	maxJoinedKeys = 1000

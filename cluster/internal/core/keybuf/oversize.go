@@ -59,12 +59,13 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	}
 }
 
-// countOversize counts keys as handed out that were reserved for one request too large for the buffer. lent
-// says how many of those keys to leave out for now, because they are meant for new links and come back if the
-// links are refused. countOversize also wakes the goroutine that reports the count to the log. The caller
-// holds the lock.
+// countOversize updates the count of handed-out keys after a request that was too large for the buffer got
+// its own lease. It also wakes the goroutine that reports the count to the log. The caller holds the lock.
 //
-// The buffer sizes itself by recent demand. These keys do not count as demand, or one huge request would make
+// lent is the number of the lease's keys that are only lent to new links. They are not counted yet, because
+// they come back if the links are refused.
+//
+// The keys do not count toward the demand that determines the buffer's size, or one huge request would make
 // the buffer grow.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)

@@ -102,9 +102,10 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 	return stats
 }
 
-// Usage returns the statistics of a key space. It combines two sources. The parameter tiers holds the state
-// machine's rows for the key space: one row for each key length, shortest first. The parameter buffer
-// describes the keys that the leader has reserved in memory.
+// Usage returns the statistics of a key space. It combines two sources:
+//
+//   - tiers holds the state machine's rows for the key space: one row for each key length, shortest first.
+//   - buffer describes the keys that the leader has reserved and keeps in memory.
 //
 // The caller must ask the leader about its buffer first, and read the rows afterwards. Otherwise the buffer
 // could include newly reserved keys that the rows do not show yet.
@@ -223,8 +224,9 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
 	// A key space of voucher codes has its own counter of issued codes. Prefer it, because it is exact:
 	// counts.Issued can be wrong about codes that were issued by an older release or restored from a backup.
-	// All counts must still add up to the size of the key space, so apply the opposite correction to Burned,
-	// the count of keys that were made unusable as a precaution.
+	//
+	// All counts must still add up to the size of the key space. So if Issued falls by 10, raise Burned (the
+	// keys that were discarded as a precaution) by 10, and vice versa.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)

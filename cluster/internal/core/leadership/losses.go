@@ -47,9 +47,9 @@ var (
 	}
 )
 
-// losses counts and logs every loss of leadership with its reason, even if this node wins the next
-// election. Raft's notification carries no reason. So code that sees a loss coming, such as a transfer,
-// stores the reason in nextReason beforehand.
+// losses counts and logs every loss of leadership with its reason, even if this node wins the next election.
+// Raft reports a loss without saying why. So code that sees a loss coming, such as a transfer, stores the
+// reason in nextReason beforehand.
 type losses struct {
 	log        hclog.Logger
 	counts     *prometheus.CounterVec

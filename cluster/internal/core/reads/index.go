@@ -71,8 +71,8 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 }
 
 // majorityConfirms waits until a majority of the voters has confirmed that this node leads in the given term.
-// The caller gets the argument round from Transport.BeginRound. Only answers to messages that were sent after
-// BeginRound count, so success proves that no newer leader had been elected when BeginRound was called.
+// round must come from Transport.BeginRound. Only answers to messages that were sent after BeginRound count,
+// so success proves that no newer leader had been elected when BeginRound was called.
 //
 // majorityConfirms gives up and reports false after one heartbeat timeout, because a leader steps down if no
 // majority answers for that long.

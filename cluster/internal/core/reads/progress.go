@@ -32,8 +32,8 @@ const (
 //   - Local reads wait, and so do the checks of their access tokens. This wait ends at the latest when the node
 //     has run for startTimeout (see AwaitStart).
 //   - Token checks for writes wait until the request's deadline. On a new node, all token checks do.
-//   - If a peer claims to have joined the cluster later than the node's own records show, the node believes
-//     the peer, because it may have missed that log entry (package identity).
+//   - If a peer says that it was added to the cluster more recently than this node's state shows, the node
+//     believes the peer, because it may have missed that log entry (package identity).
 //   - The node does not check its own row in the table of nodes (package membership).
 type Progress struct {
 	caughtUp     atomic.Bool

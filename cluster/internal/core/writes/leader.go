@@ -47,10 +47,11 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// Enter fails while the leader accepts no commands, for example during a leadership transfer. Otherwise
-	// it registers this call, which may borrow keys for new links from the leader's stock in memory. Before
-	// the leader gives its stock back to the cluster, it waits briefly for registered calls to return the
-	// keys that they did not use, so that those keys are not wasted.
+	// Enter fails while the leader accepts no commands, for example during a leadership transfer.
+	//
+	// Enter also registers this call, because the call may borrow keys for new links from the leader's
+	// buffers. Before the leader empties its buffers, it waits briefly for all registered calls to put back
+	// the keys that they did not use. Otherwise those keys would be wasted.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

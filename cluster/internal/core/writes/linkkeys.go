@@ -82,9 +82,9 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// If the key is held, the client has guessed it, and the request has an idempotency key. Such a request
-	// must get the same refusal on every retry, even if the leader has issued the key to somebody else by then.
-	// Only the state machine stores answers for retries, so the refusal must come from there.
+	// If held is true here, the client has guessed a buffered key, in a request with an idempotency key. Such
+	// a request must get the same refusal on every retry, even if the leader has issued the key to somebody
+	// else by then. Only the state machine stores answers for retries, so the refusal must come from there.
 	//
 	// Setting bufferedTo to 0 forces that refusal. It tells the state machine that none of the keys that this
 	// leader reserved has reached the buffer, so no client can have received one.

@@ -30,7 +30,7 @@ const (
 	// entry also keeps the entry quick to apply. For example, a command that takes as long as creating three
 	// plain links (its fsm.Work is 3) counts as at least 3*workBytes, however short the command is.
 	//
-	// The value is chosen so that MaxEntryCommands plain links, with their keys, exactly fill an entry.
+	// workBytes is chosen so that MaxEntryCommands plain links, with their keys, exactly fill an entry.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 

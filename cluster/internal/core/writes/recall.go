@@ -80,8 +80,8 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
 		// The command may have succeeded although its answer got lost, for example in an election. The state
-		// machine also stores answers by request id, so look even if the command has no idempotency key. Skip
-		// the lookup only if ctx has ended, which leaves this node no time to catch up with the leader first.
+		// machine also stores answers by request id, so look even if the command has no idempotency key. The
+		// lookup must first catch up with the leader, so skip it if ctx has already ended.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):
@@ -102,7 +102,7 @@ const recallTimeout = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot apply new entries, for example because its disk is
 // completely full. If a command is a retry, and the state machine has stored the answer to an earlier
-// attempt, the command normally gets that answer. Every other command fails with the given error.
+// attempt, the command normally gets that answer. Every other command fails with the error refusal.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {

@@ -36,8 +36,8 @@ func checkedAnswer(machine *fsm.Machine, cmd *pb.Command, result *pb.Result) pro
 const replayTimeout = 2 * time.Second
 
 // replayAtLeader lets the leader answer a retried request for keys. This node has the stored answer to the
-// first attempt, but its state may be outdated. The client may have given the keys back since, and then must
-// not get them again. Only an up-to-date node can tell.
+// first attempt, but could not catch up with the leader. The client may have given the keys back since, and
+// then must not get them again. Only an up-to-date node can tell.
 //
 // If the leader does not answer, the command fails with the given error.
 func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal error) propose.Answer {

@@ -35,8 +35,9 @@
 // any of its keys was given back. Likewise, a retried request for voucher codes is refused if all its codes
 // were revoked. See replays.go and TestP1_ReturnedKeysAreNotReplayed.
 //
-// A lagging node may not know that keys were given back, and a retry must not wait for such a node. So the
-// leader checks whether keys were given back. A front end checks only after it has caught up with the leader.
+// Normally the leader makes this check, because a lagging front end may not know that keys were given back,
+// and waiting for it would delay the retry. A front end makes the check itself only after it has caught up
+// with the leader.
 //
 // The leader's buffers never hold a key that must not be issued, for example because an admin has excluded
 // it. So before the leader proposes a command that forbids keys, it removes those keys from its buffers. It

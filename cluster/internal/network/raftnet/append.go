@@ -15,7 +15,8 @@ var errDeposed = errors.New("this node no longer leads in the term of the entrie
 // transport often sends new entries before raft asks for that (see pipelines). AppendEntries then returns the
 // peer's answer to that earlier send, instead of sending the entries again.
 //
-// AppendEntries may shorten or extend args.Entries, so that it lists the entries that resp answers.
+// The peer may have received fewer or more entries than raft asked for. AppendEntries then changes
+// args.Entries to match, because raft reads that field afterwards to learn which entries the peer has.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
@@ -29,9 +30,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	t.extend(id, args) // reads the log too, so it must come before the check below
 
 	// Send entries only if this node still leads, because only a leader's log is never overwritten. Otherwise
-	// the request could mix two logs. For example, raft reads entry 10 as the previous entry, a new leader
-	// overwrites entries 10 and 11, and raft reads the new 11. A peer that has the old 10 would store the new
-	// 11 after it.
+	// the request could mix two logs. For example, raft builds a request, and reads entry 10 as its previous
+	// entry. A new leader then overwrites entries 10 and 11 on this node, and raft puts the new 11 into the
+	// request. A peer that has the old 10 would accept the request, and store the new 11 after the old 10.
 	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}
@@ -95,14 +96,14 @@ func (t *Transport) beginAppend(id raft.ServerID, args *raft.AppendEntriesReques
 	}
 	a := &attempt{peer: id, request: args, claimed: t.tellCommitted(id, args)}
 
-	// Cap the commit index at the last entry sent, or the follower could apply a wrong entry. A follower of
-	// hashicorp/raft commits even entries that it has not compared with the leader's, contrary to figure 2 of
-	// the Raft paper. For example, it still has an uncommitted entry 11 from an earlier term, and receives
-	// the entries up to 10 with commit index 12. It would apply its own entry 11
-	// (TestRaftFollowerCommitsOnlyWhatItWasSent).
+	// Cap the commit index at the last entry sent, or the follower could apply a wrong entry. In
+	// hashicorp/raft, a follower commits its own entries up to the leader's commit index, even if it has not
+	// compared them with the leader's entries (contrary to figure 2 of the Raft paper). For example, a
+	// follower still has an uncommitted entry 11 from an earlier term, and receives the entries up to 10 with
+	// commit index 12. It would apply its own entry 11 (TestRaftFollowerCommitsOnlyWhatItWasSent).
 	//
-	// Raft builds such appends when it retries, because it picks the last entry to send before its backoff,
-	// and reads the commit index afterwards.
+	// Raft builds such an append when it retries: it picks the last entry to send, then sleeps for its
+	// backoff, and only then reads the commit index.
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 
 	if follower := t.follower.Load(); follower != nil && args.LeaderCommitIndex > 0 {

@@ -89,7 +89,7 @@ func (n node) entry(index uint64) *raft.Log {
 
 // committedUpTo returns the highest log index that this node knows to be committed. Raft forgets that index
 // in a restart, so committedUpTo also considers the last entry that the state machine has applied, which the
-// caller passes in.
+// caller passes as state.
 //
 // That entry counts only if the log has an entry with the same index and term, because the state machine's
 // data may have been copied from a node with a different log.

@@ -49,9 +49,9 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 // comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain
 // addresses, n3 would vote for n2 as well.
 //
-// The id alone would not tell all candidates apart, because a new node can reuse the id of a removed one. The
-// last log entry tells these two apart: a node campaigns only if its own log says that the id belongs to its
-// data directory, and one log cannot say that of both nodes.
+// The id alone is not enough, because a new node can reuse the id of a removed node. But those two never
+// campaign with the same last log entry. The same last entry would mean the same log, and a log gives the id
+// to only one of their data directories. Only that node may campaign.
 func nameCandidacy(r *raft.RequestVoteRequest) {
 	candidacy := fmt.Sprintf("%s/%d/%d", r.ID, r.LastLogIndex, r.LastLogTerm)
 	// A node's vote for itself, and a vote stored by an older release, have a plain address. That never

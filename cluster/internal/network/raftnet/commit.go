@@ -14,13 +14,12 @@ import (
 // commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has applied
 // entry 42, it knows that it has everything that was committed by 12:00.
 //
-// When this reasoning could be wrong, the leader marks B as "partial". The follower leaves a partial append out
-// of the reasoning, both as A and as B. The leader marks B in two cases:
+// Sometimes that conclusion would be wrong. The leader then marks B as "partial", and the follower uses
+// neither the commit index of B nor its time of arrival. There are two such cases:
 //
 //   - More entries may be committed than B says.
-//   - A may still be on its way. The leader could then read the index for B before A arrives, and the follower
-//     would take the index for newer than it is. An append counts as on its way until the follower answers it.
-//     After a timeout, it counts as on its way until the follower answers again.
+//   - The follower has not answered A yet, or the last call to the follower failed. A may then arrive only
+//     after the leader has read the index for B, and the follower would take that index for newer than it is.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -63,14 +62,15 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has confirmed this node as leader since the peer answered
-// its last unmarked append. An append (AppendEntries request) is unmarked unless it is marked as "partial",
-// which warns the peer that the commit index may be too low. If the result is false, the caller must mark the
-// next append.
+// followedSinceUnmarked reports whether the leader can vouch for the commit index in its next append
+// (AppendEntries request) to a peer. If not, the caller must mark that append as "partial", which warns the
+// peer that the index may be too low.
 //
-// For example, the last unmarked append reached the peer at 12:00. The peer will assume that the next commit
-// index covers everything that was committed by 12:00. But if no majority has confirmed this node since then, a
-// newer leader may have committed more, and the peer would think its state fresher than it is.
+// The result is true if a majority has confirmed this node as leader since the peer answered the last append
+// without that mark. For example, that append reached the peer at 12:00. The peer will assume that the next
+// commit index covers everything that was committed by 12:00. But if no majority has confirmed this node
+// since then, a newer leader may have committed more. The peer would then think that its state is fresher
+// than it is.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

@@ -62,11 +62,12 @@ package raftnet
 //   - A follower does not check an append's previous entry if PrevLogEntry is 0. The transport sets the field
 //     to 0 when a snapshot has replaced that entry, so that raft accepts the append (truncate.go). Test:
 //     TestRaftComparesNoPreviousEntryAtIndexZero.
-//   - If a follower's entry has another term than the leader's, raft forgets that entry and all later ones.
-//     kgs uses this to tell raft that the log was deleted for a snapshot. For example, the log ended at entry
-//     120, and the snapshot ends at 100. When the leader sends entry 101, raft reads its own entry 101 to
-//     compare the terms. kgs returns a made-up entry of term 0, which never matches, so raft forgets entries
-//     101 to 120 (truncate.go). Test: TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
+//   - If a follower's entry has a different term than the leader's entry at that index, raft forgets the
+//     follower's entry and all later ones. kgs deletes a follower's log when it installs a snapshot, and uses
+//     this behavior to make raft forget the deleted entries. For example, the log ended at entry 120, and the
+//     snapshot ends at 100. When the leader sends entry 101, raft reads its own entry 101 to compare the
+//     terms. kgs returns a made-up entry of term 0, which never matches, so raft forgets entries 101 to 120
+//     (truncate.go). Test: TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
 //   - When raft takes a snapshot, it calls FSMSnapshot.Release last. The transport waits for that call before
 //     it installs a snapshot from the leader, so that the two never overlap (exclusive.go). Test:
 //     TestRaftReleasesASnapshotLast.
@@ -98,11 +99,10 @@ package raftnet
 //     Test: TestAVoteBelongsToOneCandidacy.
 //   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such
 //     requests to start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
-//   - A heartbeat or a pre-vote request of term 0 changes nothing in raft, so the transport uses both as
-//     dummy requests (elect.go). To wait until this node's main loop has finished its current work, the
-//     transport sends it the heartbeat on an unbuffered channel: the send blocks until the loop asks for its
-//     next request. To open a connection ahead of an election, the transport sends a peer the pre-vote.
-//     Test: TestRaftIgnoresTermZero.
+//   - Raft ignores a heartbeat or a pre-vote request of term 0, so the transport uses both as dummy requests
+//     (elect.go). It sends such a heartbeat to its own raft, to wait until the main loop has finished its
+//     current work: the channel is unbuffered, so the send blocks until then. It sends such a pre-vote to a
+//     peer, to open a connection ahead of an election. Test: TestRaftIgnoresTermZero.
 
 // The transport relies on the following behavior of hashicorp/raft to save messages, and to tell followers
 // how stale their state is. A change would not endanger the log.
@@ -114,10 +114,9 @@ package raftnet
 //     long they wait for a heartbeat before they start an election. An idle leader goes on sending frequent
 //     appends to a follower whose timeout is shorter than its own (idle.go). Test:
 //     TestIdleFollowersGetOneAppendPerHeartbeat.
-//   - A follower ignores an append's Leader field if Addr is set, so the transport uses Leader for two notes
-//     of its own. One tells the follower not to conclude from this append that it is up to date, because more
-//     entries may be committed than the append says (commit.go). The other reports the progress of a snapshot
-//     transfer (progress.go). Test: TestRaftIgnoresTheLeaderField.
+//   - A follower ignores an append's Leader field if Addr is set, so the transport puts its own information
+//     there. It uses the field to warn that more entries may be committed than the append says (commit.go),
+//     and to report the progress of a snapshot transfer (progress.go). Test: TestRaftIgnoresTheLeaderField.
 //   - Raft puts at most 64 entries into an append. The transport takes an append of that size as a sign that
 //     the follower lags, and adds more entries (parts.go). Test: TestADistantPeerCatchesUpInFewRoundTrips.
 

@@ -7,31 +7,33 @@ import (
 )
 
 // This file keeps a candidate from winning without a majority when its member list changes during an
-// election. Raft computes how many votes it needs before the pre-vote, but asks for the votes afterwards,
-// from its latest list (runCandidate in raft.go). In between, a snapshot can bring a new list. So can an
-// append, if a late leadership transfer (TimeoutNow) started the election. For example, a candidate needs two
-// votes of three, receives a list of five voters, and wins with two of five.
+// election. Raft computes how many votes it needs before the pre-vote, but afterwards asks the voters of its
+// latest list (runCandidate in raft.go). For example, a candidate needs two votes of three, then receives a
+// list of five voters, and wins with two of five. A candidate can receive a new list in a snapshot. It can
+// also receive one in an append, if a delayed leadership transfer (TimeoutNow) started the election.
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 
-// A candidate that gives up an election asks no other node for a vote, but raft may still count the candidate's
-// own vote. One vote is a majority only if the member list had a single voter when the election began. That
-// case is safe too:
+// A candidate that forfeits an election asks no other node for a vote, but raft may still count the
+// candidate's own vote. Could the candidate win with that vote alone? Only if the member list had a single
+// voter when the election began, and that is safe:
 //
 //   - If the single voter is the candidate, the win is legitimate. The list cannot have changed, because no
 //     other node can lead and send a new list.
-//   - If the single voter is another node, the candidate is a non-voter, which campaigns only because a
-//     leadership transfer (TimeoutNow) reached it late. It gets no vote at all: a non-voter does not vote for
-//     itself, and the transport sends no vote or pre-vote requests for it.
+//   - If the single voter is another node, the candidate is a non-voter, and gets no vote at all. A non-voter
+//     does not vote for itself, and the transport sends no vote or pre-vote requests for it. (A non-voter
+//     campaigns only if a delayed leadership transfer reaches it.)
 
 // forfeitIfCandidate must be called when the member list changes. Raft's main loop waits for the call, so
 // the role and the term are settled.
 func (t *Transport) forfeitIfCandidate() {
 	if r := t.raft.Load(); r != nil && r.State() == raft.Candidate {
 		// Ask for no votes in the next term, because raft may have computed the majority from the old member
-		// list. This stays in force even if the node becomes a follower and only later campaigns in that term.
-		// The cluster then needs one extra election. That is rare, because a candidate seldom receives a member
-		// list or a snapshot (which always counts as a new list).
+		// list.
+		//
+		// This may forfeit an election needlessly: the node may become a follower first, and campaign in that
+		// term only later. That costs one extra election, and is rare, because candidates seldom receive a
+		// member list or a snapshot.
 		t.forfeited.Store(r.CurrentTerm() + 1)
 	}
 }

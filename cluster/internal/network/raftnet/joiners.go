@@ -58,11 +58,11 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 // an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows raft
 // such a list with this node as a non-voter. The stored entries do not change.
 //
-// last is the position at which the node's log or snapshot ends. If [Electorate.Supports] lets a node with that
-// position vote for itself, the vote is really this node's, and raft reads the lists unchanged.
+// last is the position at which the node's log or snapshot ends. If [Electorate.Supports] lets the node vote
+// for itself at that position, the id really belongs to this node, and the wrapper hides nothing.
 //
-// Call the returned function, started, once raft has started. From then on raft reads lists from the log only
-// to send them to followers, which must get them unchanged.
+// Call the returned function once raft has started, to end the hiding. From then on, raft reads lists from
+// the log only to send them to followers, which must get them unchanged.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))
@@ -86,9 +86,10 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 // StoreLogs stores the entries, and keeps a follower from electing itself because of an old member list in
 // which it is the only voter.
 //
-// Such a list goes to disk unchanged, but StoreLogs modifies the entry that raft passed in, to make this node a
-// non-voter. This works because a follower's raft takes its new member list from that entry after StoreLogs
-// returns (appendEntries in raft.go). A leader's raft does not, so a real one-node cluster keeps its voter.
+// Such a list goes to disk unchanged, but StoreLogs modifies the entry that raft passed in, to make this node
+// a non-voter. This works because a follower's raft takes its new member list from that entry after StoreLogs
+// returns (appendEntries in raft.go). A leader's raft uses its own copy of the list instead, so the leader of
+// a real one-node cluster remains a voter.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

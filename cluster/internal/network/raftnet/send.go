@@ -74,7 +74,7 @@ func (s *sender) find(to raft.ServerID) (*transfer, Progress) {
 // SendSnapshots configures how this node sends snapshots: the rate limit, and the logger for their progress.
 // Call it before raft starts.
 //
-// The function room must return an error if the disk has fewer than the given bytes free. While a peer
+// The function room must return an error if the disk has less free space than its argument. While a peer
 // receives a snapshot, the leader keeps the log entries that the peer will need afterwards. The leader calls
 // room as these entries pile up, and gives up keeping them if the disk is getting full.
 func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) error, log hclog.Logger) {

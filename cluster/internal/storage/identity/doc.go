@@ -34,9 +34,10 @@
 // copy. For example, n1 saw index 900 in the log of n2. If n2 comes back with a log that ends at 500, n1 refuses
 // n2.
 //
-// Incarnations work the same way. n2 sends a list of its recent incarnations. If the list lacks the incarnation
-// that n1 remembers, n2's data directory dates from before that incarnation. A node saves the progress of its
-// peers in history.json, with a delay of about a second.
+// Incarnations work the same way. n2 sends a list of its recent incarnations. If the list lacks the
+// incarnation that n1 remembers, n2's data directory dates from before that incarnation.
+//
+// A node saves the progress of its peers in history.json, with a delay of about a second.
 //
 // A node records progress only on connections that it dialed itself. The reason is clones: second processes
 // that run on a copy of a member's data directory. A clone can connect to any node, but no node dials the

@@ -81,10 +81,11 @@ func (f *File) RecordAck(member *Hello, index uint64) {
 const maxHelloAge = 5 * time.Second
 
 // Progress returns what this node has recorded about a peer's progress, such as the highest committed log
-// index seen on that peer. The argument is the peer's handshake message. If that message shows less progress
-// than the record, the caller knows that the peer's data directory was rolled back to an older copy.
+// index seen on that peer. The caller compares the result with the peer's handshake message, which is the
+// argument. If the message shows less progress than the record, the peer's data directory was rolled back to
+// an older copy.
 //
-// A zero result means that there is no record that the message can be checked against.
+// The result is zero if this node has no record that it can fairly compare with the message.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -121,10 +121,10 @@ func (h *history) beginLineage(id uint64, r Recovery) {
 }
 
 // RecoveryRounds returns how many ranges of keys the next recovery of this node must skip, so that no key is
-// issued twice. A recovery makes this node the cluster's only member. It normally skips one range: the keys
-// that the other members may have issued without this node's knowledge.
+// issued twice. The result is normally 1: a recovery makes this node the cluster's only member, and skips the
+// range of keys that the other members may have issued without this node's knowledge.
 //
-// It must skip more if this node has learned that the others carried on without it, and went through more
+// The result is higher if this node has learned that the others carried on without it, and went through more
 // recoveries than it did. For example, n1 was never recovered, while n2 was recovered twice. n2 has skipped
 // ranges 1 and 2, and now issues keys from range 3. So on n1, RecoveryRounds returns 3, and the recovery
 // counts as three recoveries in Lineage.Count.

@@ -76,8 +76,9 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 // the last applied entry. It reads both from one consistent view of the store.
 //
 // Two separate reads could pair a new record with an old index. For example, a new node reuses a removed
-// member's id, and joins at index 100. With an old index, it would tell its peers that it was a member at
-// index 99. A peer whose log ends at 99 would mistake it for the removed member, and refuse it.
+// member's id, and joins at index 100. If it read its record after the join, but the index before, it would
+// tell its peers that it was a member at index 99. A peer whose log ends at 99 would mistake it for the
+// removed member, and refuse it.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -96,8 +97,8 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 }
 
 // MemberAt returns the index and term of the last log entry that this node has applied. It returns zero if
-// the state machine has no record that this node's data directory joined the cluster. Peers use the result to
-// tell a current or former member from a new node.
+// this node's data directory has never been a member, according to the state machine. The node sends the
+// result in its handshakes, so that peers can tell a current or former member from a new node.
 //
 // A removed member must not return zero. For example, n3 is removed, a new machine joins as n3, and then the
 // old n3 restarts. With zero, the old n3 would look like a new node that wants the id n3, and the peers would
@@ -145,9 +146,10 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// Do not vote while this node is so far behind that its log records no data directory for its id. A
-	// joining node becomes a voter only after it has caught up, so the vote request is meant for an earlier
-	// member with the same id. A candidate that runs an older release would count our vote as that member's.
+	// Do not vote while this node is so far behind that its log does not even say which data directory has
+	// its id. A joining node becomes a voter only after it has caught up. So this node is no voter yet, and
+	// the vote request must be meant for an earlier member with the same id. A candidate that runs an older
+	// release would count our vote as that member's.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
@@ -157,9 +159,9 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 	// would count our vote as the old n3's. Once this node has applied entry 60, it refuses that candidate.
 	// Any log that reaches entry 60 has the removal, which was committed before the join was written.
 	//
-	// The checks above are not enough: even if our log gives us the id n3, raft may still use an older member
-	// list, in which n3 means the old n3. That can happen after a snapshot from an older release, or if
-	// uncommitted entries follow a snapshot.
+	// The checks above do not cover this case. They ask whether our log gives us the id n3, but raft may be
+	// using an older member list, in which n3 still means the old n3. That can happen after a snapshot from
+	// an older release, or if uncommitted entries follow a snapshot.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -176,9 +178,9 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns two positions (index and term) of log entries that changed data that matters to clients, for
-// example by creating a short link. stored is the last such entry in this node's log, and applied is the last
-// one that this node has applied.
+// Changed returns the position (index and term) of the last log entry that changed clients' data, for example
+// by creating a short link. stored considers this node's whole log, and applied only the entries that this
+// node has applied. Like Hello.Changed, the indexes leave out empty entries.
 //
 // The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a
 // peer on the other side has applied more than the node itself has stored.

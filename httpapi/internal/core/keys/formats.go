@@ -26,11 +26,11 @@ const (
 	// Node.js allows 16 KiB.
 	maxReceipt = 12_000
 
-	// maxTextKeys keeps the receipt of a plain-text response short enough for an HTTP header. A receipt is a
-	// signed list of the issued keys, stored as ranges of key numbers. Each key that is skipped for a blocked
-	// word splits a range, which makes the receipt longer. So in a key space with blocked words, such a
-	// response may have at most this many keys. The limit allows for the worst case, in which a tenth of all
-	// keys are skipped.
+	// maxTextKeys is the most keys that a plain-text response may have if the key space has blocked words.
+	//
+	// Such a response carries its receipt, a signed list of ranges of key numbers, in an HTTP header. Each
+	// key that is skipped for a blocked word splits a range, and so makes the receipt longer. With this many
+	// keys, the receipt fits even in the worst case, in which a tenth of all keys are skipped.
 	maxTextKeys = 10_000
 )
 
