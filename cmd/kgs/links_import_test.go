@@ -99,16 +99,16 @@ func TestImportByRole(t *testing.T) {
 	clitest.CheckContains(t, admin("", "export --to csv", cli.ExitOK, ""), ",eve,team")
 }
 
-// The command of 0.13.0 sends "kgs-row:FORMER:KEY" for a row. Whichever command imports a file first, the other
-// one finds its links.
+// The keys are those that earlier releases have stored for the rows. Whichever release imports a file first, the
+// other one finds its links.
 func TestAnImportIsRepeatedAcrossTheUpgrade(t *testing.T) {
 	const file = "url,Guest\nhttps://a.example/,Ann\nhttps://a.example/,Ann\nhttps://b.example/,\n"
 	addr := oneNode(t)
 	links := linksAt(t, addr)
 	rows := []client.NewLink{
-		{URL: "https://a.example/", IdempotencyKey: "kgs-row:a:nYn44u_EdRDZnPdI"},
-		{URL: "https://a.example/", IdempotencyKey: "kgs-row:a#1:nYn44u_EdRDZnPdI#1"},
-		{URL: "https://b.example/", IdempotencyKey: "kgs-row:b:38s89ymu9Bbmh7Tp"},
+		{URL: "https://a.example/", IdempotencyKey: "nYn44u_EdRDZnPdI"},
+		{URL: "https://a.example/", IdempotencyKey: "nYn44u_EdRDZnPdI#1"},
+		{URL: "https://b.example/", IdempotencyKey: "38s89ymu9Bbmh7Tp"},
 	}
 	importAsBefore := func(rows []client.NewLink) (keys string) {
 		for _, result := range check.Must(clitest.NewClient(t, addr).CreateLinks(t.Context(), rows)) {

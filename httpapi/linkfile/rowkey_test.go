@@ -54,13 +54,3 @@ func TestATypedRowKeepsItsKey(t *testing.T) {
 		check.Equal(t, check.Must(NewRowKeys("").Of(rows[0].Basis(), rows[0].Rest)), want)
 	}
 }
-
-func TestPlainRowKey(t *testing.T) {
-	for key, want := range map[string]string{
-		"kgs-row:former:whole@abc": "whole@abc",
-		"kgs-row:whole":            "kgs-row:whole",
-		"order:1:2":                "order:1:2",
-	} {
-		check.Equal(t, PlainRowKey(key), want)
-	}
-}

@@ -2622,7 +2622,7 @@ components:
       type: object
       description: Additional fields for a line of a batch.
       properties:
-        idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII. Keys that start with `kgs-row:` are reserved for imports.'}
+        idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII.'}
         receipt_line: {type: integer, format: int64, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1. Use it if the key space has blocked words, because a receipt for many keys can then have hundreds of kilobytes. The Go client does this for you, unless the links have their own `idempotency_key`.'}
     ChangeExtras:
       type: object

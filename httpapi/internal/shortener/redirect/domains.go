@@ -39,7 +39,6 @@ func (h *Handler) visitedDomain(ctx context.Context, c echo.Context, set *fsm.Do
 		respond.KeepPrivate(c)
 	}
 	if named := r.Header.Get("X-Kgs-Domain"); named != "" {
-		c.Response().Header().Set("X-Kgs-Domain", named) // the Go client of 0.13.0 needs this echo
 		return h.Site.DomainName(r, named)
 	}
 	if token := access.Token(r.Header); token != "" && set != nil {

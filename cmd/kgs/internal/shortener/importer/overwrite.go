@@ -236,8 +236,7 @@ func (im *importer) overwriteOne(ctx context.Context, planned rowResult) rowResu
 // and stores the outcome in results[i].
 //
 // It returns the indexes of the changes that the cluster refused. The caller must fetch those links and compare
-// them with their rows again. A change is refused, for example, if somebody edited the link after the comparison,
-// or if the node runs 0.13.0, which cannot change links in batches.
+// them with their rows again. A change is refused, for example, if somebody edited the link after the comparison.
 func (im *importer) overwriteAll(ctx context.Context, results []rowResult, indexes []int) (refused []int) {
 	if len(indexes) == 0 {
 		return nil
