@@ -49,6 +49,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), ifUsed(cmdset.NewSpaceFloors, op.CreateKeyspace.Floor != 0))
 	case *pb.Command_BurnKeys:
 		return cmdset.ReportedKeys
+	case *pb.Command_ConfirmKeyspaces:
+		return cmdset.Disasters
 	case *pb.Command_GrowKeyspace:
 		return cmdset.Growth
 	case *pb.Command_UpdateKeyspace:
@@ -61,7 +63,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.RedeemableCodes, u.AcceptLostRedemptions),
 			ifUsed(cmdset.ReportedCodes, u.RedemptionsLost),
 			ifUsed(cmdset.Restrictions, u.Restricted != nil),
-			ifUsed(cmdset.Retirement, u.Retired != nil))
+			ifUsed(cmdset.Retirement, u.Retired != nil),
+			ifUsed(cmdset.Disasters, u.Resume != 0))
 	case *pb.Command_TakeCodes:
 		return max(cmdset.RedeemableCodes, ifUsed(cmdset.BatchStart, op.TakeCodes.GetNotBefore() != 0))
 	case *pb.Command_ChangeCode, *pb.Command_RevokeTake:
@@ -73,7 +76,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 		return max(
 			cmdset.Exclusions,
 			ifUsed(cmdset.SparedCodes, op.ExcludeKeys.GetRevokeIssued()),
-			ifUsed(cmdset.ExclusionPreviews, op.ExcludeKeys.GetDryRun()))
+			ifUsed(cmdset.ExclusionPreviews, op.ExcludeKeys.GetDryRun()),
+			ifUsed(cmdset.Disasters, op.ExcludeKeys.GetInUse() || op.ExcludeKeys.GetReported()))
 
 	// The shortener.
 	case *pb.Command_CreateLink:
@@ -89,7 +93,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.Editors, link != nil && (link.Creator != nil || link.UpdatedBy != "")),
 			ifUsed(cmdset.PausedLinks, link.GetPaused()),
 			ifUsed(cmdset.RestoredLinks, c.History.GetRestore()),
-			ifUsed(cmdset.Gaps, c.LeaseLost))
+			ifUsed(cmdset.Gaps, c.LeaseLost),
+			ifUsed(cmdset.WritersReceipts, c.ByWriter))
 	case *pb.Command_UpdateLink:
 		u := op.UpdateLink
 		return max(
@@ -138,7 +143,9 @@ func earlySetOf(cmd *pb.Command) uint32 {
 
 	// Administration.
 	case *pb.Command_InitCluster:
-		return keyspacesNeed(op.InitCluster.Keyspaces)
+		return max(keyspacesNeed(op.InitCluster.Keyspaces), ifUsed(cmdset.Founding, op.InitCluster.Uninitialized))
+	case *pb.Command_Initialize:
+		return cmdset.Founding
 	case *pb.Command_RaiseVersion:
 		return max(cmdset.Upgrades, op.RaiseVersion.GetVersion())
 	case *pb.Command_SetClock:
@@ -177,14 +184,18 @@ func earlySetOf(cmd *pb.Command) uint32 {
 				return r.Losses != nil
 			})),
 			ifUsed(cmdset.KeptLinks, header.GetExpiredKept() != 0),
-			ifUsed(cmdset.CompressedBackups, op.BeginRestore.StateSize != 0))
+			ifUsed(cmdset.CompressedBackups, op.BeginRestore.StateSize != 0),
+			ifUsed(cmdset.RestoredRevocations, len(header.GetRevokedTokens()) > 0),
+			ifUsed(cmdset.EarlierReceipts, len(header.GetReceiptSecrets()) > 0),
+			ifUsed(cmdset.Disasters, op.BeginRestore.Disasters))
 	case *pb.Command_AbortRestore:
 		return cmdset.RestoreJobs
 	case *pb.Command_RestoreBackup:
 		r := op.RestoreBackup
 		return max(
 			ifUsed(cmdset.NamedFloors, len(r.Floors) > 0 || r.Grow),
-			ifUsed(cmdset.Jumps, r.Jumps || r.AutoFloor))
+			ifUsed(cmdset.Jumps, r.Jumps || r.AutoFloor),
+			ifUsed(cmdset.Disasters, r.Disasters))
 	case *pb.Command_RecoverCluster:
 		r := op.RecoverCluster
 		return max(
@@ -192,7 +203,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.Recoveries, r.Version != 0),
 			ifUsed(cmdset.BarredNodes, r.GetNode().GetBarred()),
 			ifUsed(cmdset.Jumps, r.Jumps || r.AutoFloor),
-			ifUsed(cmdset.Copies, r.ClusterId != ""))
+			ifUsed(cmdset.Copies, r.ClusterId != ""),
+			ifUsed(cmdset.Disasters, r.Disaster))
 	}
 	return cmdset.First
 }
@@ -234,6 +246,10 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetWritersNeedReceipt():
+		return cmdset.WritersReceipts
+	case row.GetSuspension() != 0:
+		return cmdset.Disasters
 	case row != nil && SpaceOf(row).IsLong():
 		return cmdset.LongForms
 	case row.GetNoLeadingZero():

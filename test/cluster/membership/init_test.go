@@ -174,11 +174,11 @@ func TestAutoInitWorksAfterTheFirstStart(t *testing.T) {
 	})
 }
 
-// A node of 0.13.0 offers the same terms as one with AutoInit. Either would issue keys if it led first.
+// A node with AutoInit would issue keys if it led first.
 func TestFoundersMustAgreeOnAutoInit(t *testing.T) {
 	t.Parallel()
 	for waits, reason := range map[string]string{
-		"n1": "runs a release before 0.14.0 or has --auto-init",
+		"n1": "has --auto-init, so it would issue keys",
 		"n2": "this node has --auto-init, but n2 does not",
 	} {
 		t.Run(waits, func(t *testing.T) {

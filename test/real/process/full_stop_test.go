@@ -32,7 +32,7 @@ func TestMistakesOfAnUpgradeWithAFullStop(t *testing.T) {
 	}
 }
 
-const tooOld = "runs a release before 0.13.0"
+const tooOld = "runs a release before 0.14.0"
 
 func makeUpgradeMistakes(t *testing.T, old, lateAdvice string) {
 	c := proc.Layout{Nodes: 3, Binary: old}.Start(t)

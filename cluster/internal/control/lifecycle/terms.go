@@ -8,9 +8,7 @@ import (
 // waitsForInit is a suffix for the list of initial nodes, which all founders of a cluster compare; see
 // FoundingTerms. A node adds the suffix if the new cluster must issue no keys until an admin initializes it.
 //
-// Release 0.13.0 does not know that rule, and would issue keys at once if it led first. The suffix keeps such a
-// node out: 0.13.0 refuses to found a cluster if the lists differ. It also prints both lists, so the admin sees
-// this text.
+// The text never changes, because nodes of 0.14.0 compare it too.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"
 
 // FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.
@@ -31,8 +29,8 @@ func explainTerms(peer, theirs, own string) error {
 		return fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list",
 			peer, theirList, ownList)
 	case waits:
-		return fmt.Errorf("%s runs a release before 0.14.0 or has --auto-init, so it would issue keys without 'kgs cluster init': "+
-			"start all initial nodes with the same release, and with --auto-init on all or none", peer)
+		return fmt.Errorf("%s has --auto-init, so it would issue keys without 'kgs cluster init': "+
+			"set the flag on all initial nodes or on none", peer)
 	}
 	return fmt.Errorf("this node has --auto-init, but %s does not: set it on all initial nodes or on none", peer)
 }

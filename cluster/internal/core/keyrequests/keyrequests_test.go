@@ -57,17 +57,19 @@ func TestARetriedKeyRequestGetsTheSameKeys(t *testing.T) {
 	}
 }
 
+// A leader of 0.14.0 may still have a buffer that it leased before its cluster switched to command set 20.
 func TestKeysThatWereBufferedBeforeTheUpgradeGetTheNewSignature(t *testing.T) {
-	h, log := handlerOn(t, parttest.NewLogAt(t, cmdset.EarlierReceipts-1))
+	const lastUnsplit = 19 // the last command set with the former signature
+	h, log := handlerOn(t, parttest.NewLogAt(t, lastUnsplit))
 	grants, _, err := h.TakeOnce(t.Context(), "", 3, "ann", nil)
 	check.NoError(t, err)
 	id := check.Must(h.SpaceID(t.Context(), ""))
 	former := h.Receipt(id, grants, "", false)
-	check.DeepEqual(t, h.Receipt(id, grants, "", true), former)
 
-	log.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: cmdset.EarlierReceipts}}})
+	log.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: cmdset.Oldest}}})
 	secret := h.Machine.ReceiptSecret()
 	split := check.Must(fsm.OpenReceipt(secret, former)).SealSplit("", nil, secret)
+	check.NotEqual(t, string(split), string(former))
 	check.DeepEqual(t, h.Receipt(id, grants, "", true), split)
 	check.DeepEqual(t, h.Receipt(id, grants, "", false), former)
 }

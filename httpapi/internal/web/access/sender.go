@@ -6,7 +6,6 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 )
 
 // This file keeps retries idempotent while an admin turns authentication on. During that change, some nodes already
@@ -33,9 +32,7 @@ func (a *Checker) IdentifySender(ctx context.Context, c echo.Context) error {
 	}
 
 	bearer, err := a.node.Authenticate(ctx, token)
-
-	// During an upgrade, the retry may reach a node of a release that ignores the token.
-	if err == nil && a.node.Machine().Version() >= cmdset.SenderKeys {
+	if err == nil {
 		c.Set(senderKey, &sender{Bearer: bearer, node: a.node})
 	}
 	return err
