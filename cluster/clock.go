@@ -21,9 +21,9 @@ type ClockSet struct {
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the leader's time, after a leader with a fast clock had moved it
-// ahead. now is the caller's time, and serves as a check: SetClock fails unless now is close to the leader's
-// time, because either clock may be wrong.
+// SetClock sets the cluster's clock back to the leader's time, after a leader with a fast clock had moved it ahead.
+// The leader's time may be wrong too, so the caller confirms it: now is the caller's own time, and SetClock fails
+// unless the two times are close.
 //
 // SetClock also corrects the timestamps that were written while the cluster's clock was ahead. That may take
 // several calls, because each call corrects only as many as its deadline allows. Pass "" as from in the first

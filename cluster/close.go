@@ -44,9 +44,9 @@ func (n *Node) Close() error {
 	return n.closeParts()
 }
 
-// giveUpLeadership returns the buffered keys and transfers leadership, if this node leads. If this node is a
-// follower and the leader is stopping too, giveUpLeadership waits for the leader, because the leader needs a
-// majority to return its keys.
+// giveUpLeadership prepares for the node's shutdown. A leader gives the unissued keys in its buffer back to the
+// cluster, and transfers leadership. A follower normally does nothing. But if the leader is stopping too, the
+// follower waits until the leader has stopped, because the leader needs a majority to give its keys back.
 func (n *Node) giveUpLeadership() {
 	if n.raft == nil {
 		return

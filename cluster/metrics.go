@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftmetrics"
 )
 
-// UnansweredKeys returns how many keys this node has requested from a leader without getting an answer. If the
-// leader did hand out those keys and its answer got lost, no client ever receives them. The result is an upper
-// bound of the keys that were wasted in this way. KeyspaceStats.Lost may not include these keys.
+// UnansweredKeys returns how many keys this node has requested from a leader without getting an answer. These keys
+// may be wasted: if the leader did hand them out and only its answer got lost, no client ever receives them. The
+// leader cannot know that, so KeyspaceStats.Lost may not include these keys.
 func (n *Node) UnansweredKeys() uint64 { return n.router.Unanswered() }
 
 // BridgeRaftMetrics registers the metrics of hashicorp/raft and raft-boltdb with a Prometheus registry. These

@@ -50,11 +50,12 @@ func (n *Node) startRaft() error {
 		return fmt.Errorf("log: %w", err)
 	}
 
-	// A new node can reuse the id of a removed member. While the node catches up, it replays old member lists in
-	// which that id is a voter, but it must not vote in the removed member's place. Restrict prevents such votes.
+	// A new node can reuse the id of a removed member, but must not vote in that member's place. The risk arises
+	// while the node catches up, because it replays old member lists in which its id is a voter. Restrict keeps the
+	// node from granting such votes to other nodes.
 	//
-	// That is not enough if an old list has the id as its only voter, because the node could then elect itself
-	// without asking anybody. So HideSoleVote makes the node a non-voter in such a list when raft reads it.
+	// If an old list has that id as its only voter, the node could also elect itself, without any request that
+	// Restrict sees. So HideSoleVote makes the node a non-voter in such a list when raft reads it.
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,

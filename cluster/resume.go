@@ -16,9 +16,9 @@ type Resumed struct {
 	Replayed  bool         // as in Outcome
 }
 
-// Resume ends the pause after a long downtime; see Config.MaxDowntime. It loses nothing, and does nothing if there
-// is no pause. Call it on any node, but only once an admin has confirmed that no disk was put back to a snapshot.
-// idem may be nil.
+// Resume ends the pause that a cluster enters after a long downtime; see Config.MaxDowntime. Call it on any node,
+// but only once an admin has confirmed that no disk was rolled back to a snapshot. Resume discards no keys, and
+// does nothing if the cluster is not paused. idem may be nil.
 func (n *Node) Resume(ctx context.Context, idem *pb.IdempotencyKey) (Resumed, error) {
 	resumed, err := n.resume(ctx, idem, &pb.ResumeCluster{})
 
@@ -29,9 +29,13 @@ func (n *Node) Resume(ctx context.Context, idem *pb.IdempotencyKey) (Resumed, er
 	return resumed, err
 }
 
-// ResumeRolledBack declares that the disks of all nodes were put back to snapshots. That is a disaster, as after a
-// recovery: it burns a margin of keys in every key space, and suspends small key spaces and redemptions. But the
-// members stay, and keep running. It ends a pause, and also works without one. floors may be empty, and idem nil.
+// ResumeRolledBack tells the cluster that the disks of all nodes were rolled back to snapshots, so that it has
+// forgotten some keys that it issued. The cluster then takes the same precautions as after a recovery. In every key
+// space, it marks the keys that it may have issued as used. It also suspends small key spaces and the redemption of
+// voucher codes, until an admin resumes them. Unlike in a recovery, all members stay and keep running.
+//
+// If the cluster is paused after a long downtime (see Config.MaxDowntime), ResumeRolledBack ends that pause. floors
+// may be empty, and idem may be nil.
 //
 // The error is ErrRefused unless every member answers and follows the leader, because an absent node may have newer
 // data.

@@ -108,9 +108,10 @@ func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	return n.tokens.Required(ctx, change)
 }
 
-// ExpectTokens tells the node that a front end requires tokens, although the node's own settings may not. The node
-// then creates an admin token whenever it leads and the cluster has none, and writes it to admin.token in its data
-// directory. TokensRequired does not change, so other front ends keep their own rules.
+// ExpectTokens makes sure that an admin token exists, for a front end that requires tokens although the node's own
+// settings may not. Whenever the node leads and the cluster has no admin token, the node creates one, and writes it
+// to admin.token in its data directory. ExpectTokens does not change the result of TokensRequired, so it does not
+// affect other front ends.
 func (n *Node) ExpectTokens() { n.tokens.Expect() }
 
 // AdminTokenPlace says where an admin can get a token. It does not contain the token. Its paths are absolute.

@@ -10,13 +10,14 @@ import (
 // MaxOverlap bounds the rounds of one kind that overlap because nodes are far apart.
 const MaxOverlap = 32
 
-// Gap decides whether a node should send its next round of requests to another node while the previous round is
-// still unanswered. It returns the time to wait between the starts of two rounds, or 0 if the node should wait for
-// the answer. roundTrip is the network's round-trip time, and work is the rest of the time that a round takes.
+// Gap decides how to pipeline batches of requests to another node. It returns how long to wait after sending one
+// batch before sending the next, even if the first is still unanswered. The result 0 means not to pipeline, but to
+// wait for each answer. roundTrip is the network's round-trip time, and work is the rest of the time that a batch
+// takes.
 //
-// Overlapping only helps if rounds spend most of their time on the network. If they mostly wait for disks or
-// CPUs, a few large rounds are faster than many small ones. For example, with 5 ms of work, Gap returns 5 ms for
-// a round trip of 100 ms, and 0 for a round trip of 1 ms.
+// Pipelining only helps if most of the time is spent on the network. If the batches mostly wait for disks or CPUs,
+// a few large batches are faster than many small ones. For example, with 5 ms of work, Gap returns 5 ms for a round
+// trip of 100 ms, and 0 for a round trip of 1 ms.
 func Gap(roundTrip, work time.Duration) time.Duration {
 	gap := max(work, roundTrip/(MaxOverlap*3/4), time.Millisecond)
 	if gap > roundTrip/2 {

@@ -17,8 +17,9 @@ import (
 // This file decides whether a node that rejoins its cluster must report the keys and voucher codes in its old data
 // directory. The cluster burns the reported keys: it marks them as used for good.
 //
-// Invariant: if a node has served apart from its cluster, as in a split brain, and its data directory is readable,
-// the node reports before it moves that directory aside. Otherwise the cluster would issue the same keys again.
+// Invariant: if a node has served apart from its cluster, as in a split brain, the node reports before it moves its
+// old data directory aside, provided that the directory is readable. Otherwise the cluster would issue the same
+// keys again.
 //
 // A needless report does harm, because it can burn keys that callers have since returned to the cluster. So the
 // node first compares its old log with the leader's log:
@@ -52,9 +53,9 @@ import (
 // can burn all 50,000.
 //
 // In one rare case, a needless report also makes the cluster suspend the redemption of voucher codes. A report
-// lists only the newest 10,000 redemptions. Suppose that the cluster once lost more than that, and an admin
-// repeated them. The repeated redemptions have new timestamps, so the cluster recognizes none in the report, and
-// assumes that it lacks older ones too (codes.Reader.Lacks).
+// lists only the newest 10,000 redemptions. Suppose that the cluster once lost more than 10,000 redemptions, and an
+// admin redeemed these codes again. The new redemptions have other timestamps than the reported ones. So the
+// cluster finds no match in the report, and assumes that it also lacks older redemptions (codes.Reader.Lacks).
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

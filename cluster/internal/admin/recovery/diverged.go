@@ -33,14 +33,15 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 	return d.plan.DropChecks()
 }
 
-// isOutvoted reports whether this node's state is probably corrupt. The evidence is a record in the node's stable
-// store: most voters stopped because their states differed from the leader's, while this node kept running.
+// isOutvoted reports whether this node's state is probably corrupt, because most voters have a different state. A
+// voter stops when its state differs from the leader's, and tells the other nodes. If most voters stop like that
+// while this node keeps running, this node records the event in its stable store. isOutvoted reads that record.
 //
-// The record does not count in two cases:
+// isOutvoted ignores the record in two cases:
 //
 //   - The log has an entry of a later term, which shows that the cluster has worked since.
-//   - This node's state differs from the leader's too. The node may just have heard of the other voters' stops
-//     before it noticed its own difference.
+//   - This node's state differs from the leader's too. The node may have written the record just before it noticed
+//     its own difference.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

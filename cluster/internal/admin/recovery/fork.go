@@ -18,11 +18,12 @@ import (
 // This file finds the fork: the point at which a node's log split from its cluster's log, as in a split brain. Such
 // a node reports its leases (batches of keys that a leader reserved), and the cluster burns their keys: it marks
 // them as used for good. The report should leave out the leases from before the fork, which the cluster already
-// knows. Otherwise the cluster would also burn the keys of these leases that callers return for reuse.
+// knows. Callers may have given some of these keys back for reuse, and burning them would waste them.
 //
-// The log index of a recovery does not tell where the fork is, because the nodes that the recovery left behind may
-// have been restarted from stale copies. So the node sends the cluster a sample of its leases. If the cluster has
-// one of these leases, the cluster has applied the same log entry, and all earlier entries too.
+// To find the fork, the node sends the cluster a sample of its leases. If the cluster has one of these leases, both
+// sides have applied that log entry and all earlier entries, so the fork is later. (The log index of the recovery
+// that split the cluster cannot replace this test. The node may have been restarted from a stale copy, and then
+// forked earlier.)
 //
 // This test is wrong if both sides write identical leases by chance. That is possible while the replicated clock is
 // ahead of the real time, because all entries then get the same timestamp. For example, a node and its stale copy
@@ -58,17 +59,17 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
 }
 
-// findReplays returns a function that reports whether this node may have handed out the keys of an old lease again
-// after the fork. That happens if a client retries a request with an idempotency key, and the node replays its
-// stored answer.
+// findReplays returns a function that reports whether this node may have handed out an old lease (a batch of
+// reserved keys) again after its log split from the cluster's (the fork). That happens if a client retries a
+// request with an idempotency key, and the node replays its stored answer.
 //
 // A replay is possible only if both of these hold:
 //
 //   - The answer was still stored at the fork. Only a direct lease (a lease for a single request) has a stored
 //     answer, which is kept for fsm.IdempotencyKept.
-//   - The log since the fork has a lease command with an idempotency key for the same key space, because each
-//     replay leaves such a command. If a part of that log is truncated or unreadable, findReplays assumes that
-//     there is one.
+//   - A retry may have arrived since the fork. Each retry writes a lease command with an idempotency key to the
+//     log, so findReplays looks for such a command for the same key space. If a part of the log is truncated or
+//     unreadable, findReplays assumes that there was a retry.
 func (s *Stopped) findReplays(past commonPast) func(tier *pb.Keyspace, used *pb.Used) bool {
 	var newest *pb.Used // the fork is no earlier than this lease
 	for _, lease := range past {

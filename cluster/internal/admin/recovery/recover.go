@@ -23,13 +23,12 @@ import (
 //     suspends the small key spaces (under ten billion keys), which then issue no keys until an admin resumes
 //     them.
 //
-// A crash leaves both entries or neither. If both are there, the next Open completes the recovery by recording it
-// in the identity file. But an interrupted Recover must be repeated if it was repairing damage or recovering a
-// copy.
+// A crash leaves both entries or neither. If both are there, the next Open normally completes the recovery by
+// recording it in the identity file. But if Recover was repairing damage or recovering a copy, the admin must run
+// it again.
 //
 // floors may give a floor for each key space: a position (key number) below which all unused keys are burned. A
-// floor also decides a later split brain: if the nodes that the recovery left behind run again, they lose against
-// this node.
+// floor also makes this node win a later split brain: if the removed nodes run again and meet this node, they stop.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member, has lost no entry, and
 // gets no floor, that repair is all that Recover does.
@@ -165,9 +164,9 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 // recoveryEntry returns the encoded log entry with the command RecoverCluster. It first applies the log to the
 // state, because the entry must contain the state's index and hash.
 //
-// The command also switches the cluster to this release's command set (the version of the log's commands). The
-// entry is marked as needing that command set, so an older release stops at the entry. Otherwise the older release
-// would make the switch without running the upgrade steps of the new set.
+// RecoverCluster also upgrades the cluster to this release's command set (the version of the log's commands). An
+// older release does not know the steps of that upgrade, and must not apply the entry. So the entry names the new
+// command set in its field Version, which makes an older release stop.
 func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, error) {
 	d := s.dir
 	row := &pb.Node{

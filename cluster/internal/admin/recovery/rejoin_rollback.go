@@ -13,9 +13,9 @@ import (
 // the faulty node. If an admin now let n3 rejoin, that would discard the only good copy of the data. So a node that
 // rejoins first checks its peers against what it remembers of them, and refuses a stale copy.
 //
-// The node skips this check if the admin used --force. It also skips the check if it is fenced, which means that
-// its data directory records why it must not run until an admin repairs it. What a fenced node remembers may come
-// from a history that the cluster has abandoned, and so proves nothing about its peers.
+// The node skips this check if the admin used --force. A fenced node, whose data directory is marked as unfit to
+// run, skips the check too. Such a node may be the loser of a split brain, for example, so its records prove
+// nothing about its peers.
 
 // viewOf returns what the node knows about a peer's data directory. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.

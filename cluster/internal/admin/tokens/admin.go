@@ -46,10 +46,9 @@ import (
 //
 // The token in admin.token is never proposed again, because it may have been revoked.
 //
-// To withdraw a request, the operator removes admin.token.request, and then looks for admin.token.new. The node
-// works in the opposite order: it writes admin.token.new, and then checks that the request is still there before
-// it proposes the token. So if the operator finds neither admin.token.new nor a new admin.token, the request
-// creates no token.
+// The operator can withdraw a request by removing admin.token.request. If there is neither admin.token.new nor a
+// new admin.token afterwards, the request certainly creates no token. That holds because the node first writes
+// admin.token.new, then checks that the request is still there, and only then proposes the token.
 //
 // If the cluster has reached its limit of tokens, the node explains that in the file admin.token.refusal.
 const (

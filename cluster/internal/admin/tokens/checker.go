@@ -67,8 +67,8 @@ func (c *Checker) AuthenticateChange(ctx context.Context, token string) (fsm.Bea
 // The cluster may have begun to require tokens while this node was down. So after the node's start, a write waits
 // until the node has caught up with the leader. A read normally waits only briefly (awaitRecent).
 //
-// The node has to catch up only once. The cluster begins to require tokens only if every member is set to require
-// them, and a running member's setting cannot change.
+// Catching up once is enough. While this node runs without requiring tokens, the cluster cannot begin to require
+// them, because that takes the setting on every member.
 func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if c.KnownRequired() {
 		return true, nil

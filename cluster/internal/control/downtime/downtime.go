@@ -1,8 +1,13 @@
-// Package downtime is the leader's part in noticing a long downtime, which may hide a rollback of all disks. The
-// state machine decides whether to pause, and the package of the same name in fsm has the rule and its argument.
+// Package downtime has the leader's tasks for detecting that the whole cluster was down for a long time. The
+// cluster cannot tell such a downtime from a rollback of all its disks to old snapshots, after which it would
+// repeat keys. So the state machine pauses small key spaces and the redemption of voucher codes, until an admin
+// says which of the two happened. The package downtime in fsm has the exact rule, and explains why it works.
 //
-// The leader tells the state machine when its process started, keeps the log's last timestamp fresh with empty
-// entries, and checks the members before an admin declares a rollback.
+// The leader has three tasks:
+//
+//   - In its first log entry, it tells the state machine when its process started.
+//   - While the cluster is idle, it writes empty entries, so that idle time does not look like downtime.
+//   - If an admin declares that the disks were rolled back, it first checks that all members are present.
 package downtime
 
 import (
@@ -46,10 +51,12 @@ func NewProcess(limit time.Duration, now func() time.Time) Process {
 	return p
 }
 
-// NewLeader returns what the node's first entry of a term says about the node.
+// NewLeader returns the facts that a new leader puts into its first log entry: when its process started, and its
+// limit for a downtime. The state machine uses them to detect that the cluster was down.
 //
-// Each clock can make an old process look young. The wall clock may have been ahead at the start, and the monotonic
-// clock stands still while a machine is suspended. So the earlier of their answers counts.
+// A start time that is too late could pause the cluster needlessly. So NewLeader determines the time in two ways,
+// and takes the earlier result. The wall clock's reading at the start is too late if that clock was ahead. The
+// current time minus the uptime is too late if the machine was suspended, which stops the monotonic clock.
 func (p Process) NewLeader() *pb.NewLeader {
 	byUptime := p.now().Add(-time.Since(p.started)).UnixMilli()
 	return &pb.NewLeader{Started: min(p.startedByNow, byUptime), MaxDowntime: p.limit}
@@ -69,10 +76,11 @@ type Leader struct {
 // recheckAfter is the longest wait before the leader checks whether its empty entry has had an effect.
 const recheckAfter = time.Second
 
-// Prepare writes an empty entry before a new leader serves, if one is due. After a long downtime, the first read
-// then already shows the pause. An ordinary failover needs no such entry, and does not wait for one.
+// Prepare runs before a new leader serves. If the log's last entry is old, Prepare writes an empty entry, which
+// lets the state machine detect a long downtime and pause the cluster. So even the first read shows the pause.
+// After an ordinary failover the last entry is recent, and Prepare writes nothing.
 //
-// A failure is harmless, because the next entry does the same job before it issues anything.
+// If the write fails, no harm is done: the next entry triggers the same check before it issues any keys.
 func (l *Leader) Prepare(ctx context.Context) {
 	if l.dueIn() <= 0 {
 		l.writeEmptyEntry(ctx)

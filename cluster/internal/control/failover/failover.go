@@ -259,9 +259,9 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (t
 // agreeing collects the voters' answers to the question whether the leader is gone, and returns the voters that say
 // yes. waiting is the number of answers to expect.
 //
-// Once a majority has said yes, agreeing waits a little longer for the remaining answers; stragglers says how long.
-// The answers also decide which voter campaigns first. Two nodes with different sets of answers might both go
-// first, and split the vote.
+// Once a majority has said yes, agreeing still waits for the remaining answers, for at most the duration
+// stragglers. The reason is that each node derives the order of the candidates from the answers. If two nodes had
+// different answers, both might campaign first, and split the vote.
 func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {
@@ -300,8 +300,9 @@ func (d *Detector) turnAmong(agree []survivor) (turn int, fit bool) {
 // verdict returns this node's answer to a voter that asks whether the leader is gone. The answer also says where
 // this node's log ends, and the voters use that to decide who campaigns first.
 //
-// Once the leader is gone, verdict repeats its first answer for the time evidenceAge, even if more entries arrive
-// in the log. Otherwise two voters could rank the candidates differently and split the vote.
+// After verdict has answered that the leader is gone, it gives every voter that same answer for the duration
+// evidenceAge, even if this node's log grows meanwhile. Otherwise two voters could rank the candidates differently
+// and split the vote.
 func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneResponse {
 	d.mu.Lock()
 	defer d.mu.Unlock()

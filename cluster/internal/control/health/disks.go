@@ -92,7 +92,7 @@ func (d *Disks) Refusal() error {
 }
 
 // CheckSpace returns an error if this node's disk is so full that its log cannot store an entry. The leader must
-// check before it writes, because a failed write would make raft give up leadership.
+// call CheckSpace before it writes, because a failed write would make raft give up leadership.
 //
 // Normally the error is ErrNotLeader, which makes the caller retry, because a node with free space may take over.
 // Once the leader knows that no majority of the voters has space, the error is ErrDiskFull.
@@ -103,9 +103,12 @@ func (d *Disks) CheckSpace() error {
 	return nil
 }
 
-// Admit returns an error if a call must not be written to the log. Returning keys, aborting a
-// restore and dropping expired records are allowed as long as there is any space. So are empty
-// entries, or hours with full disks would look like a downtime at the next restart.
+// Admit returns an error if the disks are too full for a call to be written to the log.
+//
+// As long as this node's log can store an entry at all, Admit accepts calls that return keys, abort
+// a restore or drop expired records. It also accepts the empty entries that an idle leader writes.
+// Without these, the log would get no entry while the disks are full, and after a restart the
+// cluster would mistake that time for a long downtime.
 func (d *Disks) Admit(c *propose.Call) error {
 	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() || c.DropsRecords() || c.KeepsAlive() {
 		return err

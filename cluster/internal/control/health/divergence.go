@@ -34,8 +34,8 @@ type DivergenceConfig struct {
 // member exits long before the next scrape of its own metrics. So it first tells the other members, and they
 // report it in their metrics.
 //
-// If most voters stop like that, the node that keeps running is the one with the damaged state. That node records
-// the fact for package recovery.
+// If most voters stop like that, their states are probably right, and the node that keeps running has the damaged
+// state. That node records this on its disk, so that package recovery knows not to trust its state.
 //
 // Divergence is a prometheus.Collector, and safe for concurrent use.
 type Divergence struct {

@@ -41,8 +41,8 @@ type waitingPolls map[raft.ServerID]uint
 // last log index.
 //
 // isRetestDue counts the polls at which each member needed such an entry, and returns true at the 1st, 2nd, 4th,
-// 8th and so on. Without this backoff, a lasting fault would fill an idle log with barriers, and each linearizable
-// read would have to search past all of them.
+// 8th and so on. Without this backoff, a lasting fault would fill an idle log with barriers. That would slow down
+// linearizable reads, which search the log backwards for the last command.
 func (w *waitingPolls) isRetestDue(members []peers.Member, last uint64) bool {
 	next := waitingPolls{}
 	isDue := false

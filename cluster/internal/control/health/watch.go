@@ -65,12 +65,12 @@ func (m *Monitor) CommitStall() time.Duration {
 	return 0
 }
 
-// watchStart notices when a starting node has found no majority for a while, and then sets m.stranded. A stranded
-// node no longer counts as starting. It serves redirects from the state on its disk, because it may be the last
-// node that is left to serve them.
+// watchStart sets m.stranded if a starting node has found no majority for a while. Such a node stops waiting to
+// catch up, and serves redirects from the state on its disk, because it may be the only node that is still running.
 //
-// A node is not stranded if the cluster may be working without it, for example because the node's own settings are
-// wrong. Otherwise that node would look ready, and a rolling update would go on to the next node.
+// watchStart does not set m.stranded if the cluster may be working without this node, for example because the
+// node's own settings are wrong. The node would then look ready, and a rolling update would go on to stop the next
+// node.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	// Such a node cannot redirect, with or without a majority.
 	if why := m.whyUnmigrated(); why != "" {

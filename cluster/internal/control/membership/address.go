@@ -89,8 +89,8 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 	return at, nil
 }
 
-// vacate frees an address so that the member in r can move there. It is needed if raft's configuration still gives
-// that address to another member, which is known to have left it. vacate replaces the other member's address with a
+// vacate frees the address to which the member in r wants to move. Raft's configuration may still list another
+// member at that address. If that other member is known to have moved away, vacate replaces its address with a
 // placeholder.
 //
 // Raft does not allow two members with the same address. So without vacate, if n1 and n2 swapped addresses, each

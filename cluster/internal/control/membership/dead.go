@@ -17,9 +17,12 @@ const (
 	deadTimeout = 15 * time.Second // of one removal
 )
 
-// RemoveDead removes members that have not answered for the duration after, one member at a time. It measures that
-// duration by counting unanswered polls, not with a clock. Otherwise a leader that was just elected, or whose
-// process was paused, could remove a healthy member.
+// RemoveDead removes members that have been unreachable for too long, one member at a time. The parameter after is
+// the limit.
+//
+// RemoveDead does not measure the time with a clock, but adds deadTick for each unanswered poll. So only the time
+// in which this leader was really polling counts. Otherwise a leader that was just elected, or whose process was
+// paused, could remove a healthy member.
 func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 	missed := map[raft.ServerID]time.Duration{}
 	cancelable.Sleep(ctx, deadTick) // each probe stands for the time before it

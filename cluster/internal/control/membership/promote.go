@@ -35,8 +35,9 @@ type applicant struct {
 // answers. If Promote collected all answers first, a busy leader would advance by more than promoteLag while it
 // waits for the slowest answer. A node that has caught up would then seem to lag.
 //
-// A node that knows that its clock is wrong is not promoted until the clock is corrected. While a voter is down,
-// however, the node may notice its wrong clock only after its promotion.
+// A node that knows that its clock is wrong is not promoted until the clock is corrected. But a node can know that
+// only if a majority of the voters agrees on the time. So while a voter is down, a node with a wrong clock may be
+// promoted.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
 	for range pace.Ticks(ctx, promoteTick) {

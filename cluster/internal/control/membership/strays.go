@@ -12,12 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file removes strays: nodes whose join or removal stopped halfway. A join and a removal each take two log
-// entries: one for raft's configuration, and one for the state's table of nodes. If only one entry is committed,
-// the table lists a node that is not in raft's configuration.
+// This file removes strays. A stray is a node whose join or removal stopped halfway, and that still believes that
+// it is a member.
 //
-// Such a node is a stray only if it has a log. It then believes that it is a member, and would wait for a leader
-// forever. A node without a log simply asks to join again.
+// A join and a removal each take two log entries: one for raft's configuration, and one for the state's table of
+// nodes. If only one entry is committed, the table lists a node that is not in raft's configuration. If that node
+// has no log yet, it simply asks to join again. But if it has a log, it is a stray, and would wait for a leader
+// forever.
 
 // A stray is removed after strayChecks checks in a row. Until then, a retry of the request may
 // finish the change.

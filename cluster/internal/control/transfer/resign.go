@@ -185,12 +185,12 @@ func slowestWrite(voters []peers.Member) time.Duration {
 	return slowest
 }
 
-// canReplace reports whether electing another leader would help a cluster whose leader is stuck. That requires
-// healthy followers that have applied as many entries as the leader: at least one, and enough to form a majority
-// with the leader. For example, a cluster of five voters needs two.
+// canReplace reports whether electing another leader would help a cluster whose leader is stuck. It counts the
+// healthy followers that have applied as many entries as the leader. There must be at least one, and together with
+// the leader they must form a majority. For example, a cluster of five voters needs two such followers.
 //
-// With fewer, the next leader would also need a lagging voter to commit. Each election would then only restart the
-// transfer of a snapshot to that voter.
+// With fewer, the next leader would be stuck too, because it could not commit without a lagging voter. An election
+// would even do harm: it would restart the transfer of a snapshot to that voter.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {

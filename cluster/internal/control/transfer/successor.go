@@ -151,9 +151,9 @@ func better(a, b *candidate) *candidate {
 }
 
 // transferAgain is how long the leader waits after a failed leadership transfer before it tries the same node
-// again. The wait must last until raft has retried replication to that node, which raft's backoff can delay by
-// 10.24 s. An earlier transfer could trigger a bug in raft, which then answers "leadership transfer in progress"
-// until a restart (see leadership.StuckAfter).
+// again. After a failure, raft may pause its replication to that node for up to 10.24 s. A second transfer during
+// that pause can trigger a bug in raft, which then answers "leadership transfer in progress" until a restart (see
+// leadership.StuckAfter).
 const transferAgain = raftnet.Timeout + 11*time.Second
 
 // checkLastTransfer returns an error if a transfer to the node has failed within transferAgain.

@@ -152,9 +152,9 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 // returnKeys gives the unissued keys in the leader's buffer back to the cluster, with a log entry. From this call
 // on, the node issues no keys until Issuer.Resume is called or a new term begins.
 //
-// If this node's disk is much slower than the other voters' disks, returnKeys gives up and sets the result slow.
-// The caller should then resign instead of using raft's transfer. A single slow write is enough evidence here,
-// because leadership is about to move anyway.
+// If this node's disk is much slower than the other voters' disks, returnKeys gives up and returns slow = true.
+// Raft's transfer would wait for that disk too, so the caller should resign instead (see resign.go). One slow write
+// is enough to decide that, because a false alarm costs little when leadership is about to move anyway.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
 	waiting, hurry := context.WithCancelCause(ctx)
 	defer hurry(nil)

@@ -31,9 +31,9 @@ func IndexCommand(index uint32) *pb.Command {
 	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
 }
 
-// BuildIndexes completes the secondary indexes of the state. An index needs that if an upgrade or a restore left it
-// missing, or if a request has started its build, possibly under an earlier leader. Afterwards, BuildIndexes drops
-// the indexes that an upgrade has replaced.
+// BuildIndexes builds the secondary indexes of the state that are missing or unfinished. An index may be missing
+// after an upgrade or a restore. It may be unfinished because a request has started its build, possibly under an
+// earlier leader. Afterwards, BuildIndexes drops the old indexes that an upgrade has replaced with new ones.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)
 }
@@ -88,8 +88,8 @@ func nextSteps(steps int, took time.Duration) int {
 	return max(min(fit, 2*steps, maxSteps), 1)
 }
 
-// awaitMembers throttles the build of a secondary index, so that slow members can keep up. The parameter index is a
-// raft log index. If a member has not applied the log that far, awaitMembers sleeps for the duration limit.
+// awaitMembers pauses between two steps of building a secondary index, so that slow members can keep up. It sleeps
+// for the duration limit if some member has not yet applied the raft log up to the given log index.
 //
 // Raft commits an entry once it is stored, and does not wait until the members have applied it. So without the
 // pause, a slow member would fall further behind during the whole build, and stop being ready. The pause is

@@ -59,8 +59,8 @@ type reloader interface {
 // afterwards. Start derives both from the number of entries and the size of the log on disk. Without Start, the
 // first snapshot would cut a long log down to InitialLogLimit.
 //
-// Start ignores a short log, because its files are partly unused, so their size says little about the size of the
-// entries.
+// Start leaves the limits unchanged if the log is small (at most raftnet.MinRetained bytes). Much of a small log's
+// files may be unused space, so their size would overstate the size of the entries.
 func (t *LogTuner) Start(entries, bytes uint64) {
 	t.growth = logGrowth{{}}
 	if bytes > raftnet.MinRetained {

@@ -15,13 +15,13 @@ import (
 // handshake. After each change of the member list, the connection fails unless this node's log still lists the
 // peer with that disk id.
 //
-// Raft and RPC connections differ when they are opened:
+// The first check differs for raft and for RPCs:
 //
 //   - A new raft connection is checked against the log at once. Raft is only safe if each answer comes from the
-//     data directory that this node's own log lists. The check blocks no valid election: a candidate that lacks a
-//     member's disk id also lacks committed entries.
-//   - A new RPC connection only has to pass the handshake, in which a lagging node accepts a disk id that it has
-//     not heard of yet. So the node can call its leader while it catches up.
+//     data directory that this node's own log lists. The check blocks no valid election. If a candidate's log lacks
+//     a member's disk id, that log lacks committed entries, so the candidate must not win anyway.
+//   - A new RPC connection only has to pass the handshake, which is less strict: a lagging node accepts a disk id
+//     that is not in its log yet. So the node can call its leader while it catches up.
 //
 // Incoming connections are not bound to a disk id. A joining node, or a leader that this node does not know yet,
 // must keep its connection while the member list changes. That is safe: nobody relies on the answers that this node

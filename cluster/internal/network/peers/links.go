@@ -21,12 +21,12 @@ func (m Member) CannotCall(other Member) bool {
 // IsCutFrom reports whether calls fail in either direction.
 func (m Member) IsCutFrom(other Member) bool { return m.CannotCall(other) || other.CannotCall(m) }
 
-// Problems returns why each member is unhealthy, or nil for a healthy member. It starts from Member.Problem, and
-// then marks further voters as unhealthy until all healthy voters can call each other. So any majority of healthy
-// voters can elect a leader.
+// Problems returns why each member is unhealthy, or nil for a healthy member. A member is unhealthy if
+// Member.Problem says so. In addition, if two healthy voters cannot call each other, Problems marks one of them as
+// unhealthy. So any majority of the remaining healthy voters can elect a leader.
 //
-// The follower with the most broken connections is marked first, and never the leader. For example, if n3 can
-// call neither n1 nor n2, only n3 is marked.
+// Problems marks the follower with the most broken connections first, and never marks the leader for this reason.
+// For example, if n3 can call neither n1 nor n2, only n3 is marked.
 func Problems(members []Member, leader string) []error {
 	problems := make([]error, len(members))
 	for i, m := range members {

@@ -24,9 +24,9 @@ import (
 // ErrFull: there is too little free space.
 var ErrFull = errors.New("disk full")
 
-// maxReserve limits the reserve: the disk space that a node wants to keep free. The reserve is maxReserve, or a
-// quarter of the disk if that is less. Half of the reserve is only for writes that must succeed: votes, raft's
-// own entries, and the flushes and compactions of committed data.
+// The reserve is the disk space that a node wants to keep free: maxReserve, or a quarter of the disk if that is
+// less. With less free space than that, the disk counts as full. The last half of the reserve is only for writes
+// that must succeed: votes, raft's own entries, and the flushes and compactions of committed data.
 const maxReserve = 64 << 20
 
 const (

@@ -88,8 +88,9 @@ func openBallots(path string, last *ballot) (*ballots, error) {
 	return b, nil
 }
 
-// set stores values of the ballot (raft's term and vote) atomically. It also stores batch, the number of the
-// write-ahead log's last batch, so that a later start notices if that log has lost its end.
+// set atomically stores the given values, such as raft's term and vote. With them it stores batch, the sequence
+// number of the latest write to the write-ahead log. If that log ends before this number at a later start, the node
+// knows that the log has lost entries.
 //
 // If no value changes, set writes nothing, because a bbolt commit costs two syncs. That case is common: raft stores
 // the same term again at its start, and when a candidate loses an election.

@@ -31,8 +31,9 @@ func openBolt(dir string) (*boltLog, error) {
 
 // openBoltFile opens or creates a store of raft-boltdb.
 //
-// It first checks the file's whole tree with checkBoltTree, which reads page headers and keys, but not the log
-// entries. bbolt itself also walks the tree at each open, to find free pages.
+// A damaged file would make bbolt panic, so openBoltFile first checks the file's whole B+tree with checkBoltTree.
+// The check adds little time: it reads page headers and keys, but not the log entries, and bbolt itself walks the
+// same tree at each open to find free pages.
 func openBoltFile(path string) (*boltLog, error) {
 	if err := viewBolt(path, func(*bbolt.Tx) error { return syncMetaPages(path) }); err != nil {
 		return nil, err

@@ -17,8 +17,8 @@
 //     cluster id must also have a log, so the node notices if its whole log was deleted. A node that has lost both
 //     node.json and history.json also refuses to start.
 //
-// The check has two limits. kgs never syncs last-write, so after a power loss that file may lack the last 30
-// seconds of writes. If those writes are also damaged at the end of the log, the node assumes that the power loss
-// interrupted them, and drops them. And if last-write is missing, the node still starts, but cannot detect that the
-// end of its log is lost.
+// The check has two limits. First, kgs never syncs last-write, so after a power loss that file may be 30 seconds
+// out of date. If the log's writes from those seconds are damaged, the node mistakes them for writes that the power
+// loss interrupted, and drops them. Second, if last-write is missing, the node still starts, but cannot detect that
+// the end of its log is lost.
 package raftlog

@@ -14,9 +14,10 @@ import (
 // OpenFile opens the log in a directory. If the directory has none of the log's files, OpenFile creates a log of
 // format 3 (see layout.go).
 //
-// OpenFile returns ErrCorrupt if one of the log's files is damaged or missing, or if another file shows that it has
-// lost writes. For example, the entries end with batch 40, but the file last-write records that batch 50 was on the
-// disk. When it returns ErrCorrupt, OpenFile neither removes nor overwrites anything that the log has stored.
+// OpenFile returns ErrCorrupt if one of the log's files is damaged, is missing, or has lost writes. Writes are
+// numbered, so a loss shows when the files are compared: for example, the log ends with write 40, but the file
+// last-write records that write 50 was on the disk. When it returns ErrCorrupt, OpenFile neither removes nor
+// overwrites anything that the log has stored.
 func OpenFile(dir string) (Log, error) {
 	found, err := findTraces(vfs.Default, dir)
 	switch {

@@ -33,24 +33,24 @@ const (
 // guardedLog is a raft.LogStore whose writes return by a deadline, even if the disk hangs. Its content is always
 // exactly what raft believes it to be.
 //
-// A write that misses the deadline continues in the background, because a goroutine in fsync cannot be stopped.
-// But raft is told that the write failed, so guardedLog must roll the write back before the next one. For
-// example, a late write stores entries 11 to 15 of term 2. Raft believes that the log ends at 10, and later
-// stores an entry 11 of term 3. Without a rollback, entries 12 to 15 of term 2 would follow it. After a restart,
-// that log would violate raft's log matching property. Its last entry would have a lower term than an entry that
-// the node has acknowledged, so the node could vote for a candidate that lacks the acknowledged entry.
+// A write that misses the deadline continues in the background, because a goroutine in fsync cannot be stopped. But
+// raft is told that the write failed, so guardedLog must roll the write back before the next one. For example, a
+// late write stores entries 11 to 15 of term 2. Raft believes that the log ends at 10, and later stores an entry 11
+// of term 3. Without a rollback, entries 12 to 15 of term 2 would follow it. After a restart, raft would see a log
+// that ends in term 2, and could vote for a candidate that lacks the acknowledged entry of term 3.
 //
 // So until the late write has returned and is rolled back, further writes fail at once, and reads see the log as
 // it was before that write. Reads matter because a follower acknowledges entries that it finds in its log,
 // without storing them again. It must not find entries that will be rolled back.
 //
-// To roll back an append, guardedLog deletes the appended entries. But a follower may first delete a conflicting
-// suffix of its log, and then store the leader's entries in its place. If that store fails, raft still believes
-// that the suffix exists ("leaving r.getLastLog() in the wrong state", appendEntries in raft.go). Raft then
-// rejects every append until the process restarts, because it cannot find the previous entry to compare
-// (raft#612). If the node is elected, its log has a hole. Therefore guardedLog defers the deletion of a suffix
-// until the store that always follows immediately. It reads the suffix before deleting it, and a rollback
-// restores the suffix.
+// To roll back a plain append, guardedLog deletes the appended entries. A conflict is harder: the follower first
+// deletes the conflicting suffix of its log, and then stores the leader's entries in its place. If that store
+// fails, raft still believes that the suffix exists ("leaving r.getLastLog() in the wrong state", appendEntries in
+// raft.go). Raft then rejects every append until the process restarts, because it cannot find the previous entry to
+// compare (raft#612). If the node is elected, its log has a hole.
+//
+// So guardedLog does not delete a suffix when raft asks for that, but as part of the StoreLogs call that always
+// follows. That call keeps a copy of the suffix, and a rollback puts the copy back.
 //
 // Deferring the deletion is safe, because raft never acknowledges a deletion without the entries that follow. A
 // crash leaves the log with the old suffix, without the suffix, or with all of the new entries. Raft itself
@@ -87,9 +87,9 @@ type logWrite struct {
 	settled   bool
 }
 
-// Guard guards a log and its stable store against a disk that hangs. closeLog waits for at most
-// two write deadlines. If the disk still hangs, it returns ErrStalled, and the process should
-// exit.
+// Guard wraps a log and its stable store, to protect raft against a disk that hangs; see
+// guardedLog. The returned function closeLog closes the log, and waits at most twice writeDeadline
+// for that. If the disk still hangs then, closeLog returns ErrStalled, and the process should exit.
 func Guard(inner Log, cfg Config) (log raft.LogStore, stable raft.StableStore, closeLog func() error) {
 	g := newGuardedLog(inner, cfg)
 	guarded := &guardedStable{inner, g.watch, g.cfg.Disk}

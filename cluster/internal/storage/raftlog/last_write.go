@@ -22,10 +22,9 @@ type progress struct {
 // lastWriteFile records the sequence numbers of the latest writes to the write-ahead log and to the ballot file
 // (term and vote). With these numbers, the node can tell damage from a crash.
 //
-// Without this file, damage to the last write of the log or the ballot looks like a crash during that write, and
-// the node silently goes back to the write before. A lost last segment or a page of zeros even looks as if nothing
-// had been written. With this file, the loss shows: if the log ends at batch 41 but this file says 42, then batch
-// 42 was complete once, and the log is damaged.
+// For example, the log's last readable write has the number 41. If this file says 42, then write 42 was complete
+// once, and the log is damaged. Without this file, the node would assume that a crash had interrupted write 42, or
+// that there never was such a write, and would silently continue from 41.
 //
 // A number is recorded only after its write was synced, so this file is never ahead of an intact log or ballot.
 // This file itself is never synced: it is exact after the process exits, but may be some seconds behind after a

@@ -10,11 +10,11 @@ import (
 // with the latest configuration in its log, and keeps a copy of that configuration in memory. After a failed
 // write, the copy and the log may differ:
 //
-//   - A leader adopts a membership change that it could not write (appendConfigurationEntry in
-//     raft.go). It considers the change committed once its log reaches that index.
-//   - A follower that truncates a change returns to the previous configuration (appendEntries
-//     in raft.go). If the store that follows fails, the rollback restores the change in the
-//     log.
+//   - A leader fails to write a membership change, but adopts the change in memory anyway (appendConfigurationEntry
+//     in raft.go). Once another entry takes that log index, the leader considers the change committed.
+//   - A follower deletes conflicting entries that include a membership change, and so returns to the previous
+//     configuration in memory (appendEntries in raft.go). If it then fails to store the leader's entries,
+//     guardedLog puts the deleted entries back, including the change.
 //
 // Such a node could elect a leader without a real majority, or miss a real one. So it accepts
 // no more entries, and the process exits. The next process reads the configuration from the log.

@@ -40,9 +40,9 @@ func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// read reads a stored entry, and stops the node if it cannot. Raft would only log the error and
-// retry: a leader would keep leading, and the follower that needs the entry would never catch
-// up.
+// read reads a stored entry. If the entry is unreadable, read stops the node. Just returning the
+// error is not enough, because raft would only log it and retry forever. A leader would keep
+// leading, and the follower that needs the entry would never catch up.
 func (g *guardedLog) read(index uint64, entry *raft.Log) error {
 	err := g.inner.GetLog(index, entry)
 	switch {

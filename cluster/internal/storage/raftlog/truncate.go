@@ -36,10 +36,10 @@ func Clear(log raft.LogStore) error {
 //   - If the log contains the entry at end, or begins after it, Truncate changes nothing.
 //   - Otherwise Truncate deletes the entries up to end.Index, and keeps the later ones.
 //
-// In the last case, the later entries may be valid although the entry at end.Index conflicts with the snapshot.
-// Such a log comes from releases up to 0.11.0. After a snapshot, they delete the entries up to end.Index and then
-// append valid ones, but the deleted entries may reappear after a restart. Keeping the later entries is safe even
-// if they were never committed; see identity.Roster.Supports.
+// The last case keeps the later entries because they may be valid, even if the entry at end.Index conflicts with
+// the snapshot. For example, a node of release 0.11.0 or earlier installs a snapshot at index 100, deletes its
+// entries up to 100, and appends valid entries from 101 on. After a restart, the deleted entries may reappear. If
+// the later entries were never committed, keeping them is still safe; see identity.Roster.Supports.
 func Truncate(log raft.LogStore, end Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

@@ -19,8 +19,8 @@ import (
 // names explicitly. Package keytable explains that rule.
 //
 // The log has commands, but not their results. So a command that was originally refused, because of an entry that
-// is now lost, could succeed in the replay. Later commands often show that it was refused. The state machine cannot
-// look ahead at them, so the repair does. Some results still change:
+// is now lost, could succeed in the replay. The repair drops such a command if a later command shows that it was
+// refused (see dropOutbidLinks). Some results still change:
 //
 //   - A lost entry gave Ann the alias "sale", as a link or as a key, and Bob's later request for "sale" was
 //     refused. After the repair, Bob has the link.
@@ -131,10 +131,12 @@ func (t tail) markRetriedLeases() {
 	}
 }
 
-// dropOutbidLinks drops each command that creates a link, if a later command creates another link with the same
-// key, and the leader generated that key. The leader only generates keys that have no link. So the earlier
-// command must have been refused, perhaps because of an entry that is now lost. If the earlier command succeeded
-// in the replay, it would take the key away from the link that was acknowledged.
+// dropOutbidLinks drops commands that create a link, if a later command shows that they were originally refused.
+//
+// For example, entry 10 asks for a link with the alias "abc123", and in entry 20 the leader generates that same key
+// for another link. The leader only generates keys that have no link, so entry 10 must have been refused, perhaps
+// because of an entry that is now lost. If entry 10 succeeded in the replay, it would take the key away from the
+// acknowledged link of entry 20.
 func (t tail) dropOutbidLinks() {
 	generatedLater := map[string]bool{}
 	for _, entry := range slices.Backward(t) {
@@ -155,10 +157,10 @@ func (t tail) dropOutbidLinks() {
 // sets LeaseLost on the commands that create these links, so that the state machine accepts the key without a
 // lease.
 //
-// A caller can create a link with a key that it took earlier. Suppose that the command has no receipt as proof, and
-// no readable entry has leased the key. Then either the lease is lost, or the caller guessed the key and was
-// refused. To decide, markLostLeases replays the whole log as a trial. If the trial gives the key to no link,
-// markLostLeases assumes a lost lease, and marks the command.
+// A caller can create a link with a key that it took earlier. If the command has no receipt (a signed proof of
+// that), the state machine needs the key's lease. If no readable entry has that lease, either the lease is lost, or
+// the caller guessed the key and was refused. To decide, markLostLeases replays the whole log as a dry run. If no
+// link has the key afterwards, markLostLeases assumes a lost lease, and marks the command.
 func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
 	isUnproven := func(c *pb.Command) bool {
 		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0

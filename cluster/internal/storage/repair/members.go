@@ -15,8 +15,8 @@ import (
 // newest configuration that is still readable, and corrects that list with the state's table of nodes. It adds each
 // node that the table lists as present, and drops each node that the table marks as removed.
 //
-// A row of the table is ignored if it may be outdated. For example, if the row comes from the state at index 50,
-// and the configuration from entry 60, the configuration wins.
+// A row of the table is ignored if the configuration is newer. For example, if the state has applied the log only
+// up to index 50, and the configuration is from entry 60, the configuration wins.
 //
 // The result may include a node that is not a member. A joining node gets its row before it enters the
 // configuration, and a leaving node is marked as removed only after it has left the configuration.

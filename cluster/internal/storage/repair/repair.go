@@ -208,8 +208,9 @@ func ReadRows(db *store.DB) (err error) {
 // there. It lists the ranges of missing entries in p.Gaps, and returns the last index before the first missing
 // entry.
 //
-// fill also copies the entries after a gap. These entries create links, which should survive. They also record
-// which keys the leader reserved, and without that record the recovery would burn (mark as used) too few keys.
+// fill also copies the entries after a gap, for two reasons. The links that these entries create should survive.
+// And the entries record which keys the leader reserved, so the recovery needs them to mark all of these keys as
+// used.
 func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64, err error) {
 	last := p.Base
 	complete = last.Index

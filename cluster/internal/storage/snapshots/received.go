@@ -77,10 +77,11 @@ func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
 // Withdraw deletes a received snapshot that raft has failed to install. Do not call it while a snapshot is being
 // restored.
 //
-// Raft stores a snapshot's metadata before the state machine restores the data, and leaves the metadata there after
-// an error. The node would then believe that it has the snapshot. It would refuse older snapshots, delete the
-// metadata of its real snapshots as outdated, and later start from a state that it never had. Deleting the snapshot
-// is safe, because the leader got no acknowledgement, and raft has not deleted any log entries.
+// Raft stores a snapshot's metadata before the state machine restores the data, and does not remove the metadata if
+// the restore fails. Without Withdraw, the node would believe that it has the snapshot. It would refuse older
+// snapshots, delete the metadata of its real snapshots as outdated, and later start from a state that it never had.
+// Deleting the snapshot is safe, because the leader got no acknowledgement, and raft has not deleted any log
+// entries.
 //
 // Withdraw keeps the snapshot if its data may already have replaced the node's state before the error.
 func (k *Received) Withdraw() error {

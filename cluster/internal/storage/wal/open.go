@@ -159,11 +159,11 @@ func (l *Log) follows(b *batch) error {
 // Any bytes after that batch are normally a write that a crash interrupted. But if batch 7 is intact, batch 8 is
 // unreadable, and batch 9 follows, then batch 8 was complete once, and endAt returns ErrDamaged.
 //
-// The last intact batch may so far be only in the page cache, if the previous process exited before its sync or the
-// sync failed. So endAt writes and syncs that batch again.
+// endAt writes and syncs the last intact batch again. That batch may be only in the page cache, because the
+// previous process may have exited before its sync, or the sync may have failed.
 //
-// endAt leaves the bytes of an interrupted write in place until the log's next write. The caller may still find
-// that these bytes are a damaged batch, and refuse the log.
+// endAt does not erase the bytes of an interrupted write; the log's next write does. The caller may still learn
+// from other files that the write was complete and is damaged, and must then be able to refuse the log unchanged.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]
