@@ -13,9 +13,9 @@ import (
 // allowRaftIfProbed lets a starting node take part in raft once it has tried a handshake (a probe) with every peer
 // that could refuse it.
 //
-// If a peer does not answer, the node normally stops waiting when raft itself would stop waiting for a leader. But
-// a node that an admin has just recovered as the only member waits until all probes have finished. That node needs
-// no vote to become the leader, so only a probe can tell it that it must not serve.
+// If a peer does not answer, the node normally stops waiting after about one heartbeat timeout, as raft itself
+// would. But a node that an admin has just recovered as the only member waits until all probes have finished. That
+// node needs no vote to become the leader, so only a probe can tell it that it must not serve.
 func (l *Loop) allowRaftIfProbed() {
 	if isClosed(l.raftAllowed) {
 		return
