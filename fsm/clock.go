@@ -13,14 +13,16 @@ import (
 // Voucher codes and links with a visit limit then expire too early, records that should live for an hour live for
 // a year, and nothing is cleaned up any more.
 //
-// SetClock corrects this. It sets the clock back, and treats every timestamp later than the new time as if it
-// were the new time. SetClock needs no record of what happened, so an admin can repeat it at any time: it
-// continues where it stopped, or finds nothing to do.
+// SetClock corrects this. It sets the clock back, and treats every timestamp later than the new time as if it were
+// the new time. An admin can repeat SetClock at any time: it corrects the timestamps that are still in the future,
+// if there are any.
 //
-// SetClock cannot bring back deleted rows. As a precaution, expired links, tokens and idempotency records are
-// therefore deleted by a time that lags at least an hour behind the clock (Txn.DueBy). Two risks of a wrong clock
-// remain. Keys that a client returned may be issued again before their waiting time is over, and a cluster that
-// has the maximum number of tokens may delete tokens early.
+// SetClock cannot bring back deleted rows. So an expired link, token or idempotency record is deleted only if it
+// had already expired at a time that the clock reached at least an hour ago (Txn.DueBy). A clock that is wrong for
+// a moment therefore deletes nothing early.
+//
+// Two risks of a wrong clock remain. Keys that a client returned may be issued again before their waiting time is
+// over. And a cluster that has the maximum number of tokens may delete tokens early.
 
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the

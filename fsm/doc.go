@@ -18,7 +18,7 @@
 //  1. stops the state machine if the entry has an unknown command set, or if this
 //     replica's hash chain differs from the leader's;
 //  2. advances the replicated clock (the latest time of any entry) to the entry's time, and pauses small key spaces
-//     and redemptions if the entry ends a long downtime;
+//     and the redemption of voucher codes if the whole cluster was down for a long time before this entry;
 //  3. applies each command, unless it is a retry of one that has been applied before;
 //  4. deletes some rows that have expired;
 //  5. writes the rows that nearly every command changes, such as the cluster's state, once for the whole entry.
@@ -27,9 +27,9 @@
 // All entries that raft passes in one call are committed as one store batch. Readers see the entries' writes only
 // after that commit.
 //
-// A malformed command is refused, because a fatal error would stop every node for good. Apart from background work,
-// a refused command changes nothing. If the state machine finds that its tables contradict each other, it stops
-// with [ErrDamaged].
+// A malformed command is refused, because a fatal error would stop every node for good. A refused command changes
+// nothing, except that it may advance background work. If the state machine finds that its tables contradict each
+// other, it stops with [ErrDamaged].
 //
 // # Parts
 //

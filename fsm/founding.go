@@ -11,10 +11,9 @@ import (
 // uninitialized until an admin decides: Initialize confirms that the cluster is new, and a restore continues
 // from a backup.
 //
-// Invariant: the leader of an uninitialized cluster proposes no lease of keys, and no command for which
-// NeedsInit is true. The state machine deliberately does not enforce this rule. Suppose that a repair of a
-// damaged log loses the entry with Initialize: a state machine that enforced the rule would drop every later
-// write.
+// Invariant: the leader of an uninitialized cluster proposes no lease of keys, and no command for which NeedsInit
+// is true. Only the leader enforces this rule. If the state machine enforced it too, and a repair of a damaged log
+// lost the entry with Initialize, the state machine would refuse every later write.
 
 // initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
 func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {

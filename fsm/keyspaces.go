@@ -85,9 +85,10 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 // such reports to the winner, which then never issues these keys. The name has nothing to do with SQL's foreign
 // keys.
 //
-// tier is the row for one key space and key length, and must include its permutation key. runs are the keys'
-// positions as ranges. There must be at least one, and they may overlap. If more than maxRuns ranges remain after
-// merging the overlaps, ForeignKeysOf also merges the ranges with the narrowest gaps between them.
+// tier is the row for one key space and key length, and must include its permutation key. runs has the keys'
+// positions, as one or more ranges that may overlap. The report has at most maxRuns ranges. If necessary,
+// ForeignKeysOf joins the ranges that are closest to each other, so the report may include keys that were never
+// issued.
 func ForeignKeysOf(tier *pb.Keyspace, runs []keyspace.Run, maxRuns int) *pb.ForeignKeys {
 	return reported.New(tier, runs, maxRuns)
 }

@@ -14,15 +14,16 @@ import (
 )
 
 // recoverCluster continues a cluster with a single surviving node. This node may lack the last log entries, and
-// those entries may have issued keys. So recoverCluster marks as used all keys that they could have issued: the
-// keys that are unused here, and further keys that may have been generated since. A restore of another cluster's
-// backup does the same.
+// those entries may have issued keys. So recoverCluster marks as used all keys that those entries could have
+// issued: the keys in unused_keys, and a margin of keys that this node has not generated yet. A restore of another
+// cluster's backup does the same.
 //
-// A caller needs a receipt to give back keys that it took. Receipts from before the recovery can no longer be used
-// for that, because the lost entries may already have taken back these keys and issued them to another caller.
+// recoverCluster also keeps callers from giving back keys that they took before the recovery. The lost entries may
+// already have taken such a key back, and issued it to another caller. So older receipts (proofs that a caller took
+// keys) are no longer accepted for returning keys.
 //
-// Once op has passed the check for a node id, recoverCluster must not refuse it, because no caller waits for the
-// result.
+// No caller waits for the result, so a refusal would go unnoticed. recoverCluster must therefore not refuse any op
+// that has a node id.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node")

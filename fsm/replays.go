@@ -27,10 +27,10 @@ func ReplaysKeys(result *pb.Result) bool {
 //
 // Before the call, this node must have applied everything that was committed before the retry arrived.
 //
-// In the first three cases, the refusal has the error code NOT_RETURNABLE, which here means [ErrKeysReturned]. The
-// code is reused for the sake of rolling upgrades. If a node of an older release forwarded the request and got an
-// unknown code, it would report an internal error, and its clients would retry. The reuse is unambiguous, because
-// commands that issue keys get this code for no other reason.
+// In the first three cases, the refusal reuses the error code NOT_RETURNABLE, which here means [ErrKeysReturned].
+// That is unambiguous, because commands that issue keys get this code for no other reason. A new code would break
+// rolling upgrades: a node of an older release would report it as an internal error, and that node's clients would
+// retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
 	if result.GetReplayed() && cmd.GetCreateLink() != nil {
 		return m.checkLinkReplay(cmd.GetCreateLink(), result)
@@ -69,12 +69,15 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 }
 
 // checkLinkReplay checks the stored answer to a retried CreateLink. Normally it returns result unchanged. It
-// returns a refusal if the link's generated key may also have been issued to another caller. That is so if the
-// losing side of a split brain reported the key, or if the key space began small and log entries may have been
-// lost since (see [dedup.InDoubt]).
+// returns a refusal if the link's generated key may also have been issued to another caller, which can happen in
+// two ways:
 //
-// In the same situation, a retried request for keys simply gets new keys. That would be wrong here, because the
-// first link still exists. For example, a repeated import would silently create a second link for each row.
+//   - The losing side of a split brain reported that it may have issued the key.
+//   - The key space began small, and log entries may have been lost since the answer was stored (see
+//     [dedup.InDoubt]).
+//
+// checkLinkReplay refuses instead of letting the retry get a new key, as a retried request for keys does. The first
+// link still exists, so a repeated import, for example, would silently create a second link for each row.
 func (m *Machine) checkLinkReplay(op *pb.CreateLink, result *pb.Result) (*pb.Result, error) {
 	if op.Alias != "" || op.TakenKey != "" || result.Found {
 		return result, nil

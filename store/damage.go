@@ -14,10 +14,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A table file of Pebble (an sstable) holds more than rows: it also has a bloom filter and range deletions.
-// Damage in these parts can make a lookup, a compaction or a Checkpoint fail, although a scan still finds
-// every row. Rewrite repairs such damage without losing data. A scan does need the file's index, properties
-// and footer, so damage in those parts counts as damage to the rows.
+// This file deals with damage in Pebble's table files (sstables). There are two kinds:
+//
+//   - Damage in a file's bloom filter or range deletions can make a lookup, a compaction or a Checkpoint fail. But
+//     a scan still finds every row, so Rewrite can repair the file without losing data.
+//   - Damage in the rows cannot be repaired. Nor can damage in the file's index, properties or footer, because a
+//     scan needs these parts too.
 
 // Damage reports whether a file of the current state is known to be damaged. It returns the error from reading
 // that file, or nil. The store remembers the error across restarts, until the state is replaced or RecheckDamage
@@ -64,8 +66,8 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 }
 
 // KeepDamage marks the state as damaged beyond repair, so that the store can still be opened to read the intact
-// rows. Normally, Open starts any pending compaction, which would read the damaged rows and make Open fail every
-// time.
+// rows. Without the mark, Open would start any pending compaction, which would read the damaged rows and make Open
+// fail every time.
 //
 // After KeepDamage, every Open acts as if Options.RowsOnly were set, and so does not compact. Damage then returns
 // ErrDamagedRows with the given cause.

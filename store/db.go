@@ -164,8 +164,9 @@ func (db *DB) removeLeftovers(n uint64) error {
 }
 
 // Close flushes, waits for open Views and running reads, and releases the directory. The writer
-// must have stopped and closed its batch. Later calls return ErrClosed. Close always closes the
-// DB, even if it returns an error of the flush or of Pebble.
+// must have stopped and closed its batch. Close always closes the DB, even if it returns an error
+// from the flush or from Pebble. Closing the DB again does nothing, and returns nil. Other methods
+// then fail with ErrClosed.
 func (db *DB) Close() error {
 	flushErr := db.Flush()
 	s := db.current.Swap(nil)

@@ -150,8 +150,8 @@ func (f *failStopDir) Sync() error {
 // failStopManifest is Pebble's manifest file. Like failStopDir, it records a failed write or sync, but
 // reports success to Pebble.
 //
-// If Pebble saw the failed write, it would retry the flush forever. The store can slow down a retry only when
-// Pebble creates a file (see retryPause). Some flushes create no file, so their retries would run in a busy loop.
+// If Pebble saw the failed write, it would retry the flush forever, possibly in a busy loop. The store throttles
+// such retries by sleeping whenever Pebble creates a file (see retryPause), but some flushes create no file.
 type failStopManifest struct {
 	failStopDir // for its Sync; the File is a failStopFile
 }

@@ -139,12 +139,16 @@ func (f *failure) untilRoom(write func() error) error {
 	}
 }
 
-// watchFailures connects Pebble's error reports to f. On its own, Pebble v2.1.7 would
-//   - retry a failed flush immediately and forever, while Flush and, with full memtables,
-//     Commit hang;
-//   - call Fatalf, by default os.Exit, when it cannot write the manifest or finds damage.
+// watchFailures makes Pebble report its background errors to f, instead of handling them itself.
+// Recording an error in f wakes the callers that wait for Pebble, and stops all further writes (see
+// failstop.go).
 //
-// Here, any of these sets f, which ends the waits and stops all further writes (see failstop.go).
+// Pebble v2.1.7's own handling does not suit a node:
+//
+//   - It retries a failed flush immediately and forever. Meanwhile Flush hangs, and so does Commit
+//     once the memtables are full.
+//   - If it cannot write the manifest or finds damage, it calls Fatalf, which by default exits the
+//     process.
 func watchFailures(f *failure, p *pebble.Options, log Logger) {
 	p.Logger = fatalLogger{f: f, log: log}
 	p.EventListener = &pebble.EventListener{

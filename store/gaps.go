@@ -131,11 +131,11 @@ func (s *gapSet) noteDeletion(key []byte) {
 // put updates the gaps after a row was written. A gap is a key range that has only deleted rows, so that reads can
 // skip it. If the new row lies within a gap, put splits the gap into the parts below and above the row.
 //
-// put estimates how many deleted rows each part has, assuming that they are spread evenly, and forgets a part that
-// has none. Otherwise, writing many rows in key order would leave a useless gap after each row.
+// put drops a part that probably has no deleted rows, assuming that these rows are spread evenly over the gap.
+// Otherwise, writing many rows in key order would leave a useless gap after each row.
 //
-// When a gap is split for the first time, put keeps both parts. The estimate is unreliable then, because a new gap
-// may extend to the bound of a lookup, far beyond its last deleted row.
+// But the first split of a gap keeps both parts. A new gap may reach to the end of the range that a lookup
+// searched, far beyond the last deleted row, so its rows may not be spread evenly at all.
 func (s *gapSet) put(key []byte) {
 	t := Table(key[0])
 	ahead := s.of(t).after(key)

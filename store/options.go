@@ -26,11 +26,11 @@ type Options struct {
 	// part of the Go heap. The process then needs more memory than this, because the garbage collector lets the
 	// heap grow beyond the live data. doc.go has measurements.
 	CacheBytes int64
-	// MemTableBytes is the size at which a memtable is flushed. There are at most memTablesMax memtables.
-	// Each starts at 256 KiB and doubles as needed.
+	// MemTableBytes is the size at which a memtable (Pebble's write buffer) is flushed. There are at most
+	// memTablesMax memtables. Each starts at 256 KiB and doubles as needed.
 	//
-	// 0 means an eighth of CacheBytes, but at least 16 MiB and at most 64 MiB. If the cache is smaller than
-	// 64 MiB, 0 means a quarter of the cache, but at least 2 MiB.
+	// 0 chooses a size that depends on CacheBytes. For a cache of 64 MiB or more, the size is an eighth of the
+	// cache, but between 16 and 64 MiB. For a smaller cache, it is a quarter of the cache, but at least 2 MiB.
 	MemTableBytes uint64
 
 	// OnFatal is called once, on its own goroutine, when the store stops accepting writes
@@ -52,8 +52,8 @@ type Options struct {
 	// CheckPosition lets the caller verify the log position of an existing state, before Open changes any of
 	// the state's files. If it returns an error, so does Open. nil: no check.
 	//
-	// The check matters because a damaged manifest can roll a state back to an earlier position. Open would
-	// then delete the table files with all later rows.
+	// The check matters because damage in Pebble's manifest (its list of files) can make the state appear as it was
+	// at an earlier position. Open would then delete the newer files as unused, and lose their rows.
 	CheckPosition func(Applied) error
 }
 
@@ -116,9 +116,9 @@ func (quiet) Errorf(string, ...any) {}
 
 // newCache returns the block cache, which the current state shares with any state that a restore builds.
 //
-// Pebble subtracts the memory of its memtables from the cache's capacity (Cache.Reserve). One memtable always
-// exists, so newCache adds that memtable's size, up to 16 MiB, to CacheBytes. The rest of a larger memtable, and
-// the memtables that wait to be flushed, reduce the room for cached blocks.
+// The cache is larger than CacheBytes, because Pebble charges its memtables (write buffers) to the cache's capacity
+// (Cache.Reserve). One memtable always exists, so newCache adds that memtable's size, up to 16 MiB. Any further
+// memory for memtables leaves less room for cached blocks.
 func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
@@ -149,10 +149,9 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 
-	// Turn off the compactions that Pebble starts for files with many deletions. Counting visits deletes so
-	// many rows that every flush produces such a file. And the store needs no early compaction, because a
-	// Batch or Reader skips deleted rows (see gaps.go). The value is -1 because Pebble replaces 0 with its
-	// default.
+	// Turn off the compactions that Pebble starts for files with many deletions. Counting visits deletes so many
+	// rows that every flush would trigger such a compaction. The store does not need them, because a Batch or
+	// Reader skips deleted rows (see gaps.go). The value is -1 because Pebble replaces 0 with its default.
 	p.Experimental.TombstoneDenseCompactionThreshold = -1
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)

@@ -110,12 +110,12 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
-	// While a state is being built, its writes fail at once if the disk is full. arm makes them wait for space
-	// instead. That is needed from here on: the disk now holds both states, and a compaction of the new state
-	// could otherwise fail while the state is being installed.
+	// From here on, let the new state's writes wait for space if the disk is full (arm). While the state was being
+	// built, they failed at once. But the disk now holds both states, and a compaction of the new state must not
+	// fail in the middle of the switch.
 	//
-	// One race remains: Pebble may be about to report an earlier failure, which the check below then misses. In
-	// that case the node stops, and restarts with the new state.
+	// The check below can miss a write that has just failed, if Pebble has not reported the failure yet. In that
+	// rare case the node stops, and restarts with the new state.
 	fresh.failure.arm(func(error) {})
 	if err := fresh.failure.Err(); err != nil {
 		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))

@@ -59,9 +59,10 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	// pebble.Open can take seconds. Although the store writes no WAL, Pebble keeps an empty WAL file. Open flushes
 	// that file, and then waits for the compactions that the flush has started.
 	//
-	// Do not remove the file to save that time. If the previous process was killed, the flush also makes Pebble's
-	// manifest durable, before Pebble deletes the files that the manifest no longer lists. Only a Checkpoint from
-	// another node comes without the WAL file, because its files are durable already.
+	// Do not remove the WAL file to save that time, because the flush also syncs Pebble's manifest (its list of
+	// files). If the previous process was killed, the manifest may not be durable yet, and Pebble is about to
+	// delete the files that the manifest no longer lists. A Checkpoint from another node needs no such sync, and so
+	// comes without the WAL file.
 	var pdb *pebble.DB
 	var err error
 	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })
@@ -214,9 +215,11 @@ func (s *state) startFlush() (flushed <-chan struct{}, err error) {
 	return started, nil
 }
 
-// close closes the Pebble instance; all references must have been released. A failed instance
-// in which a writer is stuck cannot be closed. It is abandoned, which loses no data, because its
-// failStopFS blocks all writes. But this process can then no longer open the directory.
+// close closes the Pebble instance; all references must have been released.
+//
+// After a disk failure, a write may be stuck inside Pebble, and the instance then cannot be closed.
+// close abandons such an instance and returns nil. That loses no data, because failStopFS lets none
+// of its writes reach the disk. But this process can no longer open the directory.
 func (s *state) close() error {
 	if s.failure.Err() != nil && s.hasStuckWriter() {
 		return nil

@@ -12,19 +12,20 @@ import (
 // IsSmall reports whether a key space began so small that a disaster suspends it (package disaster).
 type IsSmall func(keyspace string) bool
 
-// InDoubt reports whether the keys in a stored answer may have been issued to a second caller. index is the log
-// index of the answer. The result matters only for key spaces that began small (see [IsSmall]).
+// InDoubt reports whether the keys in a stored answer may have been issued to a second caller, so that a retry must
+// not get them. index is the log index of the answer. The result matters only for key spaces that began small (see
+// [IsSmall]).
+//
+// For example, node n1 stores an answer with keys for Ann, who never receives it. Node n3 lacks that log entry. The
+// cluster is recovered from n3, and gives the same keys to Bob. Then n3 is lost, and the cluster is recovered from
+// n1, which still has Ann's answer. The admin's list of issued keys has these keys, but does not say that they are
+// Bob's. So Ann's retry must not get them.
 //
 // An answer is in doubt if it was stored before either of these events:
 //
 //   - The latest recovery or restore that may have lost log entries.
-//   - A report from the losing side of a split brain that it has excluded a key that this side has used
+//   - A report that the losing side of a split brain has excluded a key that this side has used
 //     (ClusterState.OverlapReportedAt). An admin may have excluded the key there because a caller has it.
-//
-// For example, node n1 stores an answer with keys for Ann, who never receives it. Node n3 lacks that log entry.
-// The cluster is recovered from n3, and gives the same keys to Bob. Then n3 is lost, and the cluster is recovered
-// from n1. The admin's list of issued keys has these keys, but does not say that they are Bob's. So Ann's retry
-// must not get them.
 func InDoubt(state *pb.ClusterState, index uint64) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {

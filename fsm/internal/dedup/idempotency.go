@@ -105,12 +105,13 @@ func (f *Filter) encodeResult(cmd *pb.Command, result *pb.Result) []byte {
 	return encoded
 }
 
-// recordKey returns the key under which a command's idempotency record is stored. Normally, that is the
-// client's idempotency key. For a change of a voucher code, recordKey appends the fingerprint of the request.
+// recordKey returns the key under which a command's idempotency record is stored. Normally, that is the client's
+// idempotency key. For a command that changes a voucher code, recordKey appends a hash of the request (its
+// fingerprint).
 //
-// The reason is that a successful change of a code stores no record. Suppose that a redemption with the
-// idempotency key K succeeds, and a different request then stores a record under K. Without the fingerprint,
-// a retry of the redemption would find that record, and be refused as a mismatch.
+// The reason is that such a command stores no record if it succeeds, so its idempotency key stays free. Suppose
+// that a redemption with the key K succeeds, and a different request then stores a record under K. Without the
+// fingerprint, a retry of the redemption would find that record, and be refused for reusing K.
 func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
 	key := cmd.Idempotency
 	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {
@@ -143,13 +144,13 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
 }
 
-// EstimateReissued computes a starting value for ClusterState.ReissuedTo, which command sets before 7 did not
-// maintain. ReissuedTo is a log index. Keys that were issued at or before that index may have been returned and
-// issued to another caller since, so a retry must not get them from a stored answer.
+// EstimateReissued initializes ClusterState.ReissuedTo when a cluster upgrades to command set 7, the first that
+// maintains this field. ReissuedTo is a log index. Keys that were issued up to that index may have been returned
+// and issued to another caller since, so a retry must not get them from a stored answer.
 //
-// Returned keys are issued again only after a waiting time, the quarantine. So the estimate covers every
-// idempotency record that is older than the quarantine. Such a record has expired, but would become valid again if
-// a wrong clock were set back.
+// Returned keys are issued again only after a waiting time, the quarantine. So EstimateReissued chooses an index
+// that covers all idempotency records that are older than the quarantine. These records have expired, but would
+// answer retries again if an admin set back a clock that was ahead.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
@@ -251,11 +252,12 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetKeyRequests deletes the stored answers to requests for keys, if their log index is above committed. A
-// retry of such a request then gets new keys.
+// ForgetKeyRequests deletes the stored answers to requests for keys, if their log index is above committed. A retry
+// of such a request then gets new keys.
 //
-// It is called when a cluster is recovered from one surviving node. The survivor's entries above committed may
-// never have been committed, so the lost nodes may have issued the same keys to other callers.
+// A recovery from one surviving node calls ForgetKeyRequests, with the last index that is known to be committed.
+// The lost nodes may never have received the survivor's later entries, and may have issued the same keys to other
+// callers.
 func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {

@@ -10,8 +10,9 @@ import (
 // Exclusion is the value of a row in excluded_keys, the table of keys that an admin has told the cluster never to
 // issue. It records whether the key may already have been issued when the admin excluded it.
 //
-// That fact cannot be worked out later. kgs reserves keys in ranges, and skips the excluded keys within a range.
-// The other tables record only the range, so they do not show whether a key in it was issued or skipped.
+// The other tables cannot show that later, because they record only ranges of used keys. For example, the excluded
+// key at position 50 lies in the used range [0, 100). The key may have been issued and then excluded, or excluded
+// first and then skipped.
 type Exclusion byte
 
 // The values of an Exclusion.

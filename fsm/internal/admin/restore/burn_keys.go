@@ -35,12 +35,12 @@ func (f *filler) fillUsed(t store.Table) error {
 }
 
 // burn marks all keys below a limit as used, so that they are not issued after the restore (spare.go has the
-// exceptions). It handles one tier (a key space's keys of one length), and the limit is the HighWaterMark that the
-// restore has planned for the tier.
+// exceptions). It handles one tier, which is a key space's keys of one length. The limit is the tier's planned
+// HighWaterMark.
 //
-// The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For
-// example, if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows
-// for [100, 150) and [200, 1000).
+// The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For example,
+// if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for [100,
+// 150) and [200, 1000).
 func (e *edit) burn(planned *plannedSpace) {
 	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -86,9 +86,9 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore replaces this cluster's key spaces with the backup's, the row's positions would mean different
-	// keys afterwards, so skip the row. No issued key is forgotten: either the row is a sealed lease (none of its
-	// keys was issued), or the restore will be refused.
+	// Skip the row if the restore replaces this cluster's key spaces with the backup's, because the row's positions
+	// would stand for different keys afterwards. That forgets no issued key, because such a restore is refused if
+	// this cluster has ever issued one. The row can then only be a lease whose keys the leader never handed out.
 	//
 	// Older releases could restore without a job (no BeginRestore), and merged the row. When a node replays such a
 	// restore, it must do the same, or its state hash would differ.

@@ -33,8 +33,8 @@ type plannedSpace struct {
 // continueSpace merges two rows that describe the same tier (a key space's keys of one length), and returns the
 // tier's row after the restore. own is this cluster's row, and backed is the backup's row or nil.
 //
-// The result continues from whichever row has generated more keys, that is, from the higher HighWaterMark. Keys
-// that a leader has reserved but not yet handed out count as lost.
+// The result is mostly a copy of own, but has the higher of the two HighWaterMarks, so that new keys begin after
+// those of both sides. The keys in the leader's buffer will never be issued, and are counted as lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -73,9 +73,10 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 // each tier (a key space's keys of one length). Each tier gets a burn limit: the restore marks all free keys below
 // that position as used.
 //
-// For the tier with a key space's longest keys, the limit is the first position that is not known to be generated,
-// plus a safety margin. The admin can demand a higher limit (a floor). If the limit uses up the tier and the key
-// space can grow, setBurnLimits adds the next tier.
+// The limit starts at the tier's HighWaterMark, below which all known keys lie. The tier with a key space's longest
+// keys adds a safety margin, for keys that neither the cluster nor the backup knows of. The admin can demand a
+// higher limit (a floor). If the limit uses up the tier and the key space can grow, setBurnLimits adds the next
+// tier.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	if p.result.Disaster {
@@ -176,10 +177,10 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// After merging a backup of a lost cluster (see related.go), the admin compares the reported high-water mark
-	// with the position that the lost cluster reached. So no key below the reported mark may be issued from now on.
-	// But the restore may leave some positions below the real mark free (s.spared). In that case, report the first
-	// of these positions instead. Do the same for a suspended key space that keeps free positions (s.keeps).
+	// The report promises the admin that no key below its HighWaterMark will be issued. The admin relies on that
+	// after restoring a backup of a lost cluster (see related.go), and compares the mark with the position that the
+	// lost cluster had reached. So if the restore leaves positions below the real mark free (s.spared), report the
+	// first free position instead. The same applies to a suspended key space that keeps free positions (s.keeps).
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

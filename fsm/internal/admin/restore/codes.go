@@ -8,12 +8,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// fillCodes writes the table of voucher codes into the new state that the restore is building. Normally, it copies
-// this cluster's rows. If a row of the backup has information that this cluster lacks, fillCodes also stores that
-// row under a temporary key, and finishCodes later merges the two versions.
+// fillCodes writes the table of voucher codes into the new state that the restore is building. The result must have
+// the redemptions and revocations of both the cluster and the backup. So fillCodes copies the cluster's rows. If a
+// row of the backup has something that the cluster lacks, fillCodes stores that row under a temporary key, and
+// finishCodes later merges the two versions.
 //
-// A restore may replace this cluster's key spaces with the backup's, but only if this cluster has issued no
-// voucher codes. In that case, fillCodes just copies the backup's rows.
+// If the restore replaces the cluster's key spaces with the backup's, fillCodes just copies the backup's rows. Such
+// a restore is only allowed if the cluster has issued no voucher codes.
 func (f *filler) fillCodes(t store.Table) error {
 	if f.undone.adopted {
 		return f.copyBackup(t)

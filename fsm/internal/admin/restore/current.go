@@ -29,9 +29,9 @@ func (c current) inBackground() bool { return c.tx == nil }
 // burnedRow returns a row of used_keys that marks the positions up to end as burned, which means that their keys
 // are never issued. The row records which log entry burned them.
 //
-// A restore normally spans several log entries, from BeginRestore to RestoreBackup, and c.job describes the first.
-// The row names that first entry, because a replica may build the row in the background before the last entry
-// exists. If the restore had no BeginRestore, the row names the entry with RestoreBackup.
+// A restore normally spans several log entries, from BeginRestore to RestoreBackup. The row names the entry with
+// BeginRestore (c.job), because a replica may build the row in the background, before RestoreBackup exists. If the
+// restore had no BeginRestore, the row names the entry with RestoreBackup.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -71,9 +71,10 @@ func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= versio
 // isBehind reports whether the backup with header h is newer than the cluster's log. h comes from this same
 // cluster, so true means that the cluster has lost log entries.
 //
-// The log keeps growing during a restore, which can hide the loss. For example, the backup was taken at index
-// 1,000, the log ends at 990, and uploading the backup adds 50 entries. Clients' requests raise NextLease in the
-// same way. So isBehind also compares the backup with the log as it was when the restore job began.
+// isBehind compares log indexes, and NextLease, which counts the batches of reserved keys. Both keep growing during
+// a restore, which can hide the loss. For example, the backup was taken at index 1,000, the log ends at 990, and
+// uploading the backup adds 50 entries. So isBehind also compares the backup with the values from the start of the
+// restore job.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if job := c.job; job.GetNextLease() != 0 && (lostlog.IsLonger(h, job.Index-1, job.EmptyEntries) || h.NextLease > job.NextLease) {
 		return true
@@ -103,9 +104,9 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 
 // isPristine reports whether this cluster has never issued a key or created a link.
 //
-// While a restore is being prepared in the background, isPristine checks only for links. The reason is that the
-// leader reserves keys in advance, and these keys count as used although no client has received them. The leader
-// gives them back only just before it completes the restore.
+// While a restore is still being prepared in the background, isPristine checks only for links, because it cannot
+// tell yet whether keys were issued. The keys in the leader's buffer count as used, although no client has received
+// them. The leader gives these keys back just before it completes the restore, and the check is exact from then on.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

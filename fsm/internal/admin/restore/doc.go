@@ -53,7 +53,8 @@
 // in the next tier (the keys of the next length).
 //
 // Below the new mark, the restore burns every position that is unused, returned by a caller, or leased (reserved by
-// a leader for issuing). A burned key cannot be issued or returned, but can still get a link in three cases:
+// a leader for issuing). A burned key cannot be issued or returned. But a link can still be created with that key
+// in three cases:
 //
 //   - The table held_keys shows that the key was leased, so a caller may hold it (see held.go).
 //   - The caller has a receipt, the signed proof that it was given the key, from before a disaster (see below).
@@ -68,10 +69,10 @@
 // a link that the backup lacks, the restore replaces the link with a tombstone, so its key or alias is burned too.
 //
 // No key is issued twice, for this reason. Every issued key was leased by a log entry, and this cluster's
-// high-water mark covers all entries before the restore. A key that is leased after the restore lies above
-// the new high-water mark, or was never leased before. So the state at the restore's entry is sufficient, and
-// no high-water mark has to be stored elsewhere. The restore also adds a safety margin, for the case that
-// this argument misses: somebody rolled back the data directories of all nodes.
+// high-water mark covers all entries before the restore. A key that is leased after the restore lies above the new
+// high-water mark, or was never leased before. So the restore needs only the replicated state, and no record of
+// issued keys outside the cluster. This argument fails if somebody rolled back the data directories of all nodes.
+// For that case, the restore adds a safety margin.
 //
 // A backup of another cluster, or a backup with other key spaces, brings its own permutations (the mappings
 // from positions to keys). The cluster adopts those key spaces, but refuses the restore in these cases:

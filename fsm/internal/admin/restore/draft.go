@@ -19,9 +19,9 @@ import (
 var errReplanned = errors.New("the plan of the restore has changed")
 
 // draft is the new state that a restore is building beside the current state. A replica updates its draft
-// repeatedly while the cluster keeps working. The draft's rows depend only on the restore job, the backup,
-// and the cluster's state at the latest update, not on earlier states. So all replicas end up with the same
-// rows, no matter when each began its draft.
+// repeatedly while the cluster keeps working. After each update, the draft has the same rows as if it had been
+// built from scratch, from the restore job, the backup and the cluster's current state. So all replicas end up with
+// the same rows, no matter when each began its draft.
 type draft struct {
 	rows *store.Draft
 

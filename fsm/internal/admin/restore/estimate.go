@@ -81,11 +81,12 @@ func (p *plan) costs() []burn.Cost {
 	return burn.Compare(before, after, p.suspended)
 }
 
-// withStandInSecrets returns copies of the key spaces in a backup's header, each with a made-up secret.
+// withStandInSecrets returns copies of the key spaces in a backup's header, each with a made-up secret. A real
+// restore compares secrets to tell whether the backup and the cluster have the same key spaces. But an estimate has
+// only headers, which omit the secrets.
 //
-// A real restore compares secrets to tell whether the backup and the cluster have the same key spaces. An estimate
-// has only headers, which omit the secrets. All real secrets derive from the secret of the first key space, so
-// that key space's creation time in milliseconds is a good enough substitute.
+// The made-up secret is the creation time of the first key space, in milliseconds. All real secrets derive from
+// that key space's secret, so two headers with the same creation time almost certainly have the same real secrets.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

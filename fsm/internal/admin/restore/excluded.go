@@ -71,13 +71,12 @@ func (e *edit) followExcluded(t store.Table, key []byte) {
 	}
 }
 
-// passExclusions corrects the plan p once the positions of the excluded keys are known. An excluded key is a key
-// that an admin has told the cluster never to issue.
+// passExclusions computes the plan p again, now that the positions of the excluded keys are known. An excluded key
+// is a key that an admin has told the cluster never to issue.
 //
 // The plan says up to which position the restore marks keys as used, to cover keys that were issued after the
 // backup. That position depends on the exclusions: issuing 100 keys advances by 110 positions if 10 excluded keys
-// lie among them. The first plan knew only the number of excluded keys, from the start of the backup. By now, the
-// draft of the new state has their positions.
+// lie among them. The first plan knew only the number of excluded keys, from the backup's header.
 func (d *draft) passExclusions(p *plan) {
 	if p.exclusions != nil || len(d.excluded) == 0 || !p.now.uses(cmdset.PassedKeys) {
 		return
@@ -163,12 +162,13 @@ func (e *edit) recountExclusions(tiers []*plannedSpace) {
 	}
 }
 
-// countClaimed counts the keys that are both excluded (never to be issued) and in use, among the keys that a tier
-// has not generated yet. A tier is a key space's keys of one length. The overlap arises, for example, if the
-// cluster excluded a key that a user chose as an alias in the backup.
+// countClaimed counts the excluded keys (never to be issued) that are also in use as aliases. That overlap arises,
+// for example, if the cluster excluded a key that a user chose for a link in the backup. countClaimed looks only at
+// the positions from row.HighWaterMark on, whose keys have not been generated yet. The parameter excluded is the
+// number of excluded keys in that range.
 //
-// excluded is the number of excluded keys in the same range. Clients' writes wait during the count, so
-// countClaimed scans whichever of excluded_keys and used_keys has fewer rows in the range.
+// Clients' writes wait during the count, so countClaimed scans whichever of the tables excluded_keys and used_keys
+// has fewer rows in the range.
 func (e *edit) countClaimed(id tierID, row *pb.Keyspace, excluded uint64) (n uint64) {
 	count := func(t store.Table, key []byte) bool {
 		if _, ok := e.rows.Get(t, key); ok {

@@ -13,12 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// undone decides which idempotency records (stored answers for retries) a restore drops. A record is dropped if
-// the restore undoes the change that it records. That applies to changes of links and domains, and also of key
-// spaces if the backup's key spaces replace the cluster's.
+// undone decides which idempotency records (stored answers for retries) a restore drops. A record is dropped if the
+// restore undoes the change that it records. For example, a client created a link after the backup was taken, and
+// the restore removes the link. If the client retries, the link should be created again, but the stored answer
+// would only name a link that no longer exists.
 //
-// For example, a client created a link after the backup was taken, and the restore removes the link. If the client
-// retries, the link should be created again. The stored answer would name a link that no longer exists.
+// A restore undoes changes of links and domains. It undoes changes of key spaces only if the backup's key spaces
+// replace the cluster's.
 type undone struct {
 	adopted     bool   // all key spaces come from the backup
 	after       uint64 // changes after this log index are undone

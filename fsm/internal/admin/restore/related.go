@@ -16,8 +16,9 @@ import (
 // example, cluster A is lost, and a new cluster B restores one of A's backups. All other backups of A are
 // then related to B.
 //
-// In the cluster and in a related backup, the same position stands for the same key. So a restore can merge their
-// records of used keys, just as it does for a backup of this cluster that is newer than the cluster's log.
+// With the same secret, the same position (key number) stands for the same key. So a restore can merge the used
+// keys of a related backup with the cluster's own. It treats the backup like a backup of this cluster that is newer
+// than the cluster's log.
 
 // mustMerge reports whether a backup with these key spaces is related, and adopting it would
 // forget something.
@@ -61,11 +62,13 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.setBurnLimits(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueTier handles a key space that has grown to longer keys in the backup, but not in this cluster. row is
-// the backup's row for the longer keys, and previous is the row that the restore has planned for the length before.
+// continueTier handles a key space that has grown to longer keys in the backup, but not in this cluster. For
+// example, this cluster has only keys of 6 characters, and the backup also has keys of 7. row is then the backup's
+// row for length 7, and previous is the row that the restore has planned for length 6.
 //
-// continueTier updates row as if the key space had grown here. row gets the settings of previous. It also skips
-// the first previous.NextBurned positions, whose keys may have been issued by log entries that were lost.
+// continueTier updates row as if the key space had grown in this cluster. row gets the settings of previous. It
+// also skips its first previous.NextBurned positions, whose keys may have been issued by log entries that were
+// lost.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -115,12 +118,12 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// marginBase returns the row from whose HighWaterMark the safety margin is counted. The margin consists of the keys
-// that a restore gives up beyond the last key that is known to be generated. Normally, the result is row itself.
+// marginBase returns the row at whose HighWaterMark the safety margin begins. The margin is the extra keys that a
+// restore marks as used, in case they were issued without a record. Normally, the result is row itself.
 //
-// For a related backup (see the top of this file), the result is the backup's row. The margin then only has to
-// cover the keys that the backup's cluster issued after the backup, because this cluster's own keys are in its log.
-// So if an admin restores several related backups, their margins overlap instead of adding up.
+// For a backup of another cluster with the same key spaces (a related backup), the result is the backup's row. This
+// cluster's log records all of its own keys, so the margin only has to cover the keys that the other cluster issued
+// after the backup. So if an admin restores several related backups, their margins overlap instead of adding up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row

@@ -9,14 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// After a split brain, the losing cluster reports the keys that it may have issued, and the winning cluster
-// burns them (marks them as used). A restore keeps the reported keys of both the cluster and the backup.
+// After a split brain, the losing cluster reports the keys that it may have issued, and the winning cluster burns
+// them (marks them as used). A restore keeps these reports, both the cluster's and the backup's, and the keys that
+// either has burned stay burned.
 //
-// A reported key that the cluster or the backup has already burned stays burned. But some reported keys are still
-// waiting, because their tier (a key space's keys of one length) is not ready. Either the tier does not exist yet,
-// or it is new and still searches the existing links for user-chosen keys that belong to it. For example, the
-// cluster may have a report about a key space that only the backup has. After the restore, such a tier repeats the
-// search, and then burns the reported keys.
+// The reports matter because some keys cannot be burned at once. For example, the cluster may have a report about a
+// key space that only the backup has. A report also waits while its tier (a key space's keys of one length) is new,
+// and still searches the links for user-chosen keys. After the restore, such a tier repeats that search, and then
+// burns the reported keys.
 
 // finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {

@@ -20,9 +20,9 @@ const (
 // restore keeps from the cluster. Size reads the cluster's rows instead of measuring the store's files. The
 // files omit rows that are still in memory, and do not tell how many links will become tombstones.
 //
-// For tables that combine rows from both sides, Size assumes that the backup's rows are a subset of the cluster's.
-// That holds for a cluster's own backup. It does not hold for a new cluster, but a new cluster has no rows to add
-// anyway.
+// If a restore merges a table's rows from both sides, Size assumes that the cluster still has the backup's rows,
+// and adds only what the cluster has beyond them. That is right for a cluster's own backup. It is also right for a
+// new cluster, which has nothing to add.
 func Size(db *store.DB, b backup.Info) (int64, error) {
 	view, err := db.View()
 	if err != nil {

@@ -17,8 +17,9 @@ import (
 //
 //   - Each new leader skips some keys before it starts to issue keys. When a cluster restores its own backup as a
 //     job (with BeginRestore), these keys are spared, because the log shows that nobody ever received them.
-//   - If the backup is from another cluster with the same key spaces (see related.go), that cluster may have
-//     issued the skipped keys. Only the skipped keys above the safety margin are then spared.
+//   - If the backup is from another cluster with the same key spaces (see related.go), that cluster may have issued
+//     the keys that this cluster skipped. So a skipped key is spared only if it lies beyond all keys that the other
+//     cluster may have issued, including a safety margin.
 //   - A restore may suspend a small key space, which then issues no keys until an admin resumes it. If burning
 //     would nearly use up that key space, some of its unused keys are spared (see disaster.Cap).
 //
@@ -29,12 +30,12 @@ import (
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// maySpare reports whether the keys that new leaders skipped may stay free after the restore. Normally they may,
-// because the log shows that nobody received them. own and backed are the cluster's and the backup's row for one
-// key space and key length.
+// maySpare reports whether the restore may leave skipped keys free, instead of marking them as used. Each new
+// leader skips some keys, and normally the log proves that nobody received them. own and backed are the cluster's
+// and the backup's row for one key space and key length.
 //
-// The answer is no if there is a sign that keys were issued outside this log. For example, the backup is newer
-// than the log, or the admin has asked to give up all keys below a position (a floor).
+// maySpare returns false if keys may have been issued outside this log. Signs of that are a backup that is newer
+// than the log, or an admin's request to give up all keys below a position (a floor).
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&

@@ -42,9 +42,9 @@ func Revoked(view *store.View) (all []*pb.RevokedToken, err error) {
 // RestoreRevoked revokes the tokens that a backup lists as revoked, and records them in ended_tokens so that
 // nobody can register them again.
 //
-// RestoreRevoked does so even if the cluster loses its last admin token. For example, a new cluster may have taken
-// its only admin token from its nodes' settings, and the backup lists that token as revoked. The leader then
-// creates a new admin token.
+// RestoreRevoked revokes even the cluster's last admin token. For example, a new cluster may have taken its only
+// admin token from its nodes' settings, although the backup lists that token as revoked. The leader then creates a
+// new admin token.
 func (t *Table) RestoreRevoked(listed []*pb.RevokedToken) {
 	if !t.tx.Uses(cmdset.RestoredRevocations) || len(listed) == 0 {
 		return

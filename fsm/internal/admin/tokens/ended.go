@@ -14,10 +14,10 @@ import (
 // kgs, or supplied: an admin or a script chooses its text. Without the table, a setup script that runs again
 // would make its revoked token valid again.
 //
-// The table has four ring buffers, one for each combination of revoked or expired with supplied or generated.
-// Each ring has maxEnded slots, and a full ring overwrites its oldest token. Because the rings are separate,
-// a program that gets a new token every minute never makes the cluster forget a supplied token that an admin
-// revoked.
+// The table has four ring buffers: for revoked supplied tokens, revoked generated tokens, expired supplied tokens
+// and expired generated tokens. Each ring has maxEnded slots, and a full ring overwrites its oldest token. Because
+// the rings are separate, a program that gets a new token every minute never makes the cluster forget a supplied
+// token that an admin revoked.
 //
 // The tokens of sign-in sessions are not remembered, because no script can have supplied them.
 const maxEnded = 10_000

@@ -12,13 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Short URLs get printed, so a host must not change its meaning by accident. The cluster remembers two kinds of
-// hosts that are no domains, until an admin lets it forget them:
+// Short URLs get printed, so a host name must not start to serve other links by accident. So besides its domains,
+// the cluster remembers two kinds of host names, until an admin tells it to forget them:
 //
-//   - A host that the default domain has had keeps serving the default domain, and cannot be added as a domain.
-//   - The host of a deleted domain that has had links serves no links (see deleted.go).
+//   - A current or former host of the default domain keeps serving the default domain's links, and cannot be added
+//     as a separate domain.
+//   - The host of a deleted domain serves no links at all, if that domain ever had links (see deleted.go).
 //
-// A host of both kinds counts as the first: it got into a base URL after its domain was deleted.
+// A host can be of both kinds, if an admin deletes a domain and then uses its host in the default domain's base
+// URL. That host serves the default domain.
 
 // MaxHosts limits each list of pb.Hosts: every node keeps them in memory. Only a restore can exceed it.
 const MaxHosts = 1000
@@ -99,9 +101,11 @@ func (t *Table) rememberedHosts() *Hosts {
 // PublishedHosts returns the remembered hosts without taking a lock.
 func (t *Table) PublishedHosts() Hosts { return *t.publishedHosts.Load() }
 
-// RestoredHosts returns the row of hosts after a restore, or nil for none. It has the hosts of both sides, because
-// both may have printed short URLs. But if the cluster has had links in a domain, the backup does not decide about
-// that domain's host: the domain may have been added and deleted after the backup was taken.
+// RestoredHosts returns the remembered host names after a restore, or nil if there are none. It merges the
+// cluster's lists with the backup's, because short URLs with any of these hosts may have been printed.
+//
+// RestoredHosts ignores a host in the backup's lists if the cluster has had links in a domain of that name. That
+// domain may have been added and deleted after the backup was taken, so the backup's entry may be outdated.
 func RestoredHosts(current schema.Reader, backed *pb.Hosts) (*pb.Hosts, error) {
 	own := &pb.Hosts{}
 	if err := schema.ReadRow(current, store.Meta, schema.HostsKey, own); err != nil {

@@ -7,16 +7,16 @@
 //
 // # A used visit stays used
 //
-// Link.Visits counts toward the link's visit limit. From command set 21 on, the count of a key never falls, with one
-// exception: an edit that gives a limit to a link without one starts the count at 0. Everything else keeps the count:
+// Link.Visits counts the visits toward the link's visit limit. From command set 21 on, that count never falls, with
+// one exception: if a link has no limit and an edit adds one, the count starts at 0. These changes keep the count:
 //
-//   - A link whose limit is removed keeps it, and so does a tombstone.
-//   - An update that puts old values back (UpdateLink.allow_expired) keeps it, also if the limit comes back.
-//   - A deleted link that an admin puts back gets the higher of the tombstone's count and the command's.
-//   - A restore of a backup gives each key the higher of the cluster's count and the backup's (package restore).
+//   - Removing the link's limit, or deleting the link. The tombstone then has the count.
+//   - An update that puts old values back (UpdateLink.allow_expired), even if it puts a removed limit back.
+//   - Restoring a deleted link. The link gets the higher of the tombstone's count and the command's.
+//   - Restoring a backup. Each link gets the higher of the cluster's count and the backup's (package restore).
 //
-// For example, a one-time link is backed up, visited and deleted. However it comes back, it is used up. Only the loss
-// of log entries in a disaster can make the cluster forget a visit.
+// For example, a one-time link is backed up, visited and deleted. No matter how the link is restored, it stays used
+// up. Only the loss of log entries in a disaster can make the cluster forget a visit.
 //
 // # Adding a field of a link
 //

@@ -13,9 +13,9 @@ import (
 //     the link in a scan, but the search can stop once it has enough matches.
 //   - Scan all links by key, and sort the matches. This search cannot stop early.
 //
-// So a caller starts with the index, and switches to a scan once it has read Progress.ScanAfter links. During the
-// scan, the caller passes a Window, which drops the links that it no longer needs. For example, a search for the
-// newest matches can drop all links that it has already seen in the index.
+// So a caller starts with the index, and switches to a scan once it has read Progress.ScanAfter links. The caller
+// can pass a Window to limit the scan's results to a part of the order. For example, if the search in the index has
+// covered all links since March, the scan needs to return only older links.
 const (
 	// linksPerLookup limits the lookups to about a third of the time of a scan.
 	linksPerLookup = 100

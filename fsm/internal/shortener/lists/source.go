@@ -175,12 +175,12 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	return l.eachInDomain(s, from, visit)
 }
 
-// eachMerged calls visit for the links of a list in order, when the list's index contains only some of the links.
-// It merges that index with a second index, s.rest, which supplies the others. For example, the index by time of
+// eachMerged calls visit for the links of a list in order, when the list's index has only some of the links. It
+// merges that index with a second index, s.rest, which supplies the other links. For example, the index by time of
 // edit has only edited links, and s.rest has all links by time of creation.
 //
-// So visit sees an edited link twice, and must use isAt to drop the appearance that is out of place. All pages
-// together read each link at most twice.
+// So visit sees an edited link twice: at the time of its edit, and at the time of its creation. visit must use isAt
+// to skip the second. Across all pages, each link is read at most twice.
 func (l *listing) eachMerged(s source, from string, visit candidate) error {
 	more := true
 	relay := func(position, key, row []byte) bool {

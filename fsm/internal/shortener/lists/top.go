@@ -23,10 +23,10 @@ type ranking struct {
 	most    uint64          // the visits that it can have
 }
 
-// rank finds the links with the most visits in a time range. There is no index for each range, because every
-// visit would have to update it. Instead, rank goes through the links by their all-time visits, in descending
-// order (Fagin's threshold algorithm). For example, if the last of the top ten so far has 500 visits in the
-// range, rank stops at the first link with at most 500 visits of all time.
+// rank finds the links with the most visits in a time range. There is no index for each range, because every visit
+// would have to update it. Instead, rank goes through the links in descending order of their all-time visits, and
+// stops when no remaining link can enter the ranking (Fagin's threshold algorithm). For example, if the tenth of
+// the top ten so far has 500 visits in the range, rank stops at the first link with at most 500 all-time visits.
 //
 // If rank has not finished after maxRanked links, as can happen after an import or a mailing, it scans the whole
 // table of visits instead.
@@ -100,12 +100,12 @@ func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool,
 	return stopped, cmp.Or(err, failed)
 }
 
-// eachVisited calls visit with the row of link_visits of each link that has the tag and an ID in ids. An empty tag
-// means all links. visit may also get rows of links without the tag.
+// eachVisited calls visit with the link_visits row of each link that has the given tag and an ID in the range ids.
+// An empty tag means all links.
 //
-// If the tag is empty or most links have it, eachVisited simply scans all rows in the range. For a rarer tag, a
-// scan would waste its time on other links. So eachVisited then looks up the tag's links one by one, and passes an
-// empty row for a link without visits.
+// If the tag is empty or most links have it, eachVisited simply scans all rows in the range, so visit also gets
+// links without the tag. For a rarer tag, eachVisited looks up the tag's links one by one, and passes an empty row
+// for a link without visits.
 func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
 	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
 	links, failed := l.tagCount(counts, l.Domain, tag)

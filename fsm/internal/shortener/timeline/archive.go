@@ -15,10 +15,10 @@ const (
 	maxHead = 1024
 	// rowDays is the number of days in a row of an archive. The first one is a multiple of it.
 	rowDays = 16
-	// maxRows is the most archive rows that one timeline can have. Each row holds 16 days, so the 400 days that
-	// kgs keeps span up to 26 rows. The other four leave room for days that a wrong clock has put in the future.
-	// Beyond the limit, the oldest rows are deleted. Rows are never deleted by age, because a wrong clock could
-	// then delete them all.
+	// maxRows is the most archive rows that one timeline can have; beyond that, the oldest rows are deleted. Each
+	// row holds 16 days, so the 400 days that kgs keeps span up to 26 rows. The other four rows leave room for days
+	// that a wrong clock has put in the future. Rows are deleted by count and not by age, because a wrong clock
+	// could make all of them look old.
 	maxRows = 30
 )
 
@@ -115,9 +115,9 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 // firstToKeep returns the first day that stays in a Head (the recent part of a timeline) that has grown too large.
 // Earlier days move to the archive. Normally, the result is today.
 //
-// A wrong clock may have recorded visits on future days. These days normally stay too: if a future day were
-// archived, every visit until that day would have to rewrite the archive's large rows. But if there are more than
-// four future days, firstToKeep returns the latest of them, and only that day stays.
+// A wrong clock may have recorded visits on future days. Up to four such days stay in the Head too. Archiving a
+// future day is costly, because today then belongs to the archive as well, and every visit has to rewrite a large
+// row. But with more than four future days, firstToKeep returns the latest of them, and only that day stays.
 func firstToKeep(recent Timeline, today uint32) uint32 {
 	const mostAhead = 4
 	var ahead []uint32

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Room limits the size of a table of counts by name, such as a day's visits by referrer. Names is the most names
-// that are kept. Leading is how many of the highest counts are protected from trimming.
+// Room limits the size of a table of counts by name, such as a day's visits by referrer. The table keeps at most
+// Names names, and its Leading highest counts are protected from trimming.
 //
-// If there are too many names, Trim takes the highest count that does not fit, subtracts it from all unprotected
-// counts, and so brings the rarest names to 0. For example, with Names 3 and Leading 1, the counts 9, 5, 4, 2
-// become 9, 3, 2, 0. So frequent names displace rare names, no matter which came first (Misra and Gries, 1982; for
-// sums of counts: Agarwal et al., Mergeable Summaries, 2012).
+// If there are too many names, Trim subtracts the same amount from all unprotected counts, just enough to bring the
+// surplus names to 0. For example, with Names 3 and Leading 1, the counts 9, 5, 4, 2 become 9, 3, 2, 0. So frequent
+// names displace rare names, no matter which came first (Misra and Gries, 1982; for sums of counts: Agarwal et al.,
+// Mergeable Summaries, 2012).
 //
 // A count is exact if it was protected at every trim. No name loses more than 1/(Names-Leading+1) of all visits.
 type Room struct{ Names, Leading int }
@@ -35,10 +35,10 @@ func (r Room) Trim(counts []uint64) {
 // Limited returns t with negative counts removed, and with each day's referrers, browsers and systems trimmed
 // to fit room. The empty name and the countries are never trimmed.
 //
-// A count can become negative when a link's visits are subtracted from the sum of many links. For example, the
-// link has 5 visits from a referrer, but earlier trimming has left only 2 of them in the sum. The result is then 0
-// rather than -3. That is correct, because trimming only ever lowers a count: the other 3 were already among the
-// visits without a name, which are not stored.
+// A count can become negative when a link's visits are subtracted from the sum of many links. For example, the link
+// has 5 visits from a referrer, but earlier trimming has left only 2 of them in the sum. Subtracting the link gives
+// -3, which Limited turns into 0. That is correct, because the trimming had already removed the other 3 visits from
+// this referrer's count.
 func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
 		changed = changed || !cells.fit(room.Names)

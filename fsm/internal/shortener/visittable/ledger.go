@@ -58,9 +58,9 @@ func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 // AddToRow adds visits to value, an encoded row of link_visits. It returns the new row, and the row's totals
 // before the addition.
 //
-// AddToRow also sets add.Timeline to the change that it really made to the row's timeline. That change can
-// differ from the input, because a row has limited room for names such as referrers, and new names may
-// displace others.
+// AddToRow also overwrites add.Timeline with the difference between the row's new and old timeline. That difference
+// is not always the same as the added visits. For example, a row has room for only so many referrers, and a new
+// referrer may displace an old one.
 func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	if l.tx.Uses(cmdset.VisitDetails) {
 		return l.addToRow(key, value, add)

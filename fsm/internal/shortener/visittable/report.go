@@ -31,18 +31,18 @@ type Range struct {
 	WithoutBots bool
 }
 
-// Report has the visits in a Range.
+// Report has the visits in a Range, split into periods.
 //
-// Before command set 11, kgs recorded only the day or hour (in UTC) of a visit, and counted bots only as an
-// all-time total. The visits of such a day or hour count in the period that contains at least half of that day or
-// hour. If no period does, they count in none.
+// Visits from before command set 11 have no exact time: kgs recorded only their day or hour (in UTC), and counted
+// bots only as an all-time total. Such a day or hour may straddle two periods of the report. All its visits then
+// count in the period that contains at least half of it. If no period does, the report leaves these visits out.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count
-	// Approximate is the number of visits that may be counted wrongly. Before command set 11, kgs recorded only the
-	// day or hour of a visit, so such a visit may belong to another period, or lie on the other side of the range's
-	// start or end. Nor did kgs record which visits came from bots. So with Range.WithoutBots, Approximate also
-	// includes the old visits that may be from bots.
+	// Approximate is the number of visits that may be counted wrongly, because they are from before command set 11.
+	// kgs then recorded only the day or hour of a visit, so the visit may really belong to a neighboring period, or
+	// be counted on the wrong side of the range's start or end. kgs also did not record which visits came from
+	// bots. So with Range.WithoutBots, Approximate includes the old visits that may be from bots.
 	Approximate uint64
 	Details     Details
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file implements command sets before 9, which have no journal of visits. In these command sets, each
-// log entry with visits changes several sums (the visits of a tag or a domain). To avoid rewriting each sum,
-// the entry writes all its changes as one row of a ring buffer in visit_sums.
+// This file maintains the sums of visits (by tag and by domain) for command sets before 9, which have no journal of
+// visits. In these command sets, each log entry with visits changes several sums. To avoid rewriting each sum's
+// row, the entry writes all its changes as one row of a ring buffer in visit_sums.
 //
-// A change waits in the ring until it is settled, which means added to the sum's own row. That happens when the
-// ring wraps around and is about to overwrite the sum's oldest waiting change, which carries a mark for this
-// purpose. All waiting changes of that sum are then settled together.
+// Each sum's oldest change in the ring is marked (firstChange). When the ring wraps around and is about to
+// overwrite a marked change, that sum is settled: all its changes in the ring are added to the sum's own row at
+// once.
 
 const (
 	ringRows = 128

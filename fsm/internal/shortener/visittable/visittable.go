@@ -114,17 +114,17 @@ func (h histogram) moveTo(to histogram, end uint32) {
 // expireHours drops the hourly counts of visits that are too old to keep. Two precautions protect the counts
 // against a wrong clock:
 //
-//   - Their age is measured by Txn.DueBy, a time that lags behind the clock. So a clock that is briefly ahead
-//     deletes nothing.
-//   - There is room for twice the needed number of hours. So hours that were recorded in the future do not
+//   - The age of a count is measured not against the clock, but against Txn.DueBy, which lags behind the clock. So
+//     a clock that is briefly ahead deletes nothing.
+//   - A row has room for twice as many hours as it needs. So future hours that a wrong clock has recorded do not
 //     displace the real hours.
 func (l *Ledger) expireHours(v *pb.Visits) {
 	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }
 
-// A tally holds those counts of a pb.Visits that can be both added to a sum and subtracted from it exactly: the
-// totals, and the counts by day, hour and country. The counts are unsigned and wrap around, so a tally can also
-// hold a negative change.
+// A tally is the part of a pb.Visits that can be added to a sum and later subtracted again without error: the
+// totals, and the counts by day, hour and country. A tally can also hold a negative change, because its unsigned
+// counts wrap around.
 //
 // An encoded tally is a sequence of varints. To add encoded tallies, concatenate them: the decoder sums them up.
 

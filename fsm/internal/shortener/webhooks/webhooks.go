@@ -289,9 +289,8 @@ func (t *Table) Work(cmd *pb.Command) int {
 // timestamps that lie in the future to now. spend limits the work: Restamp calls it before changing a row, and
 // skips the row if it returns false.
 //
-// Two things stay unchanged. One is the queued events, because a receiver may have seen them. The other is the
-// periods over which a webhook collects visits, because the leader itself ends a period that lies too far in the
-// future.
+// Restamp does not change the queued events, because a receiver may have seen them. Nor does it change the period
+// over which a webhook is collecting visits: if that period lies too far in the future, the leader ends it anyway.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {
