@@ -4,12 +4,6 @@ package programs
 // applies them to the frozen programs, which never change.
 var upgradeSteps = []upgradeStep{
 	{
-		changelog: "set `Config.AutoInit` for temporary data",
-		programs:  []string{"cluster", "httpapi"},
-		old:       "cluster.Config{",
-		new:       "cluster.Config{AutoInit: true,",
-	},
-	{
 		changelog: "set `httpapi.Config.Local`",
 		programs:  []string{"httpapi"},
 		old:       "httpapi.Config{",

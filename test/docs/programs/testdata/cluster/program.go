@@ -43,6 +43,7 @@ func Example() {
 			DataDir:        filepath.Join(dir, id),
 			ClusterAddr:    addr,
 			InitialCluster: addrs,
+			AutoInit:       true, // only for temporary data; otherwise call Node.Init once, at an admin's command
 			Logger:         hclog.New(&hclog.LoggerOptions{Name: id, Level: hclog.Error}),
 			// A node that cannot go on calls Fatal. The process should then exit.
 			Fatal: func(err error) { log.Fatalf("node %s: %v", id, err) },

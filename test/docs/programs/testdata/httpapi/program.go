@@ -31,6 +31,7 @@ func Example_embeddedNode() {
 		// A single node can listen on any port. With more nodes, use the address from InitialCluster.
 		ClusterAddr:    "127.0.0.1:0",
 		InitialCluster: map[string]string{"n1": "127.0.0.1:0"},
+		AutoInit:       true, // only for temporary data; otherwise call Node.Init once, at an admin's command
 		Reserved:       httpapi.Reserved,
 		Logger:         hclog.New(&hclog.LoggerOptions{Level: hclog.Error}),
 		Fatal:          func(err error) { log.Fatal(err) },

@@ -1,4 +1,4 @@
-// Package names uses each Go name that the manual of 0.13.0 shows, in a program or in its text.
+// Package names uses each Go name that the manual of 0.14.0 shows, in a program or in its text.
 package names
 
 import (
@@ -10,20 +10,26 @@ import (
 
 var (
 	_ *cluster.Config
+	_ = cluster.Config{}.AutoInit
 	_ = cluster.Config{}.ClusterAddr
 	_ = cluster.Config{}.DataDir
 	_ = cluster.Config{}.Fatal
 	_ = cluster.Config{}.InitialCluster
 	_ = cluster.Config{}.Logger
 	_ = cluster.Config{}.Network
+	_ = cluster.Config{}.NoJumps
 	_ = cluster.Config{}.NodeID
 	_ = cluster.Config{}.Reserved
+	_ = cluster.Config{}.TLS
+	_ = cluster.Config{}.TokensOff
+	_ = cluster.ErrNotInitialized
 	_ *cluster.Keys
 	_ = cluster.Keys{}.Bytes
 	_ = cluster.Keys{}.Length
 	_ *cluster.Network
 	_ *cluster.Node
 	_ = (*cluster.Node).Close
+	_ = (*cluster.Node).Init
 	_ = (*cluster.Node).TakeKeys
 	_ = cluster.Open
 	_ = cluster.SendFloors
@@ -37,6 +43,7 @@ var (
 
 	_ *httpapi.Config
 	_ = httpapi.Config{}.BaseURL
+	_ = httpapi.Config{}.Open
 	_ = httpapi.Config{}.Service
 	_ = httpapi.New
 	_ = httpapi.Reserved
@@ -100,6 +107,7 @@ var (
 	_ *client.Meta
 	_ = client.Meta{}.Replayed
 	_ = client.New
+	_ = client.NewKeyspace{}.Unrestricted
 	_ *client.NewLink
 	_ = client.NewLink{}.Alias
 	_ = client.NewLink{}.URL
@@ -107,6 +115,7 @@ var (
 	_ *client.Pool
 	_ = (*client.Pool).Close
 	_ = (*client.Pool).Take
+	_ = (*client.Pool).TakeWithReceipt
 	_ *client.PoolConfig
 	_ = client.PoolConfig{}.Keyspace
 	_ = client.PoolConfig{}.Min

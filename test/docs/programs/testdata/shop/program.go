@@ -1,5 +1,5 @@
 // Shop issues vouchers, and lets workers race to redeem each. It prints each voucher with the order that got it.
-// The key space vouchers is --restricted, so KGS_TOKEN is a token that is limited to it.
+// The key space vouchers is restricted, so KGS_TOKEN is a token that is limited to it.
 // shop.ts and shop.py do the same.
 package main
 
