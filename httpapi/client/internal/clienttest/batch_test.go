@@ -14,8 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// Results tell what happened to existing links, and whether they have the alias. Older nodes do not report
-// this.
+// Results tell what happened to existing links, and whether they have the alias.
 func TestBatchAgain(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-Kgs-Node", "n1")

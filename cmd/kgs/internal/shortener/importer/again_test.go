@@ -19,12 +19,12 @@ import (
 )
 
 // An import tells links of an earlier run from new ones, and replaces those that were deleted. It fetches
-// single links only from an old node.
+// single links only if the node could not find out what became of them.
 func TestImportAgain(t *testing.T) {
-	for name, old := range map[string]bool{"": false, "old node": true} {
+	for name, vague := range map[string]bool{"": false, "unknown": true} {
 		t.Run(name, func(t *testing.T) {
 			s := newLinkAPI(t, healthy)
-			s.old = old
+			s.vague = vague
 			imports := func(rows int, want ...string) []string {
 				t.Helper()
 				got := kgs.Run(t, strings.Repeat("http://sale/\n", rows), "links", "import", "-", "--addr", s.url)
@@ -60,7 +60,7 @@ func TestImportAgain(t *testing.T) {
 			if fourth := imports(5, "5 of them existed before"); fmt.Sprint(fourth) != fmt.Sprint(second) {
 				t.Errorf("%v, then %v", second, fourth)
 			}
-			if asked := s.looks > 0; asked != old {
+			if asked := s.looks > 0; asked != vague {
 				t.Errorf("%d links were asked for", s.looks)
 			}
 		})

@@ -100,7 +100,7 @@ func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string
 		return ""
 	case a.Err != nil && im.mayExist(want, a.Err):
 		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
-	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, im.isNew(want, a):
+	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, a.Replay == "":
 		return ""
 	}
 	return a.Link.Name()
@@ -140,19 +140,13 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 	case a.Replay == client.ReplayDeleted:
 		return rowResult{link: a.Link, err: errDeleted}
 	}
-	return rowResult{link: a.Link, existed: !im.isNew(want, a) && im.predatesRun(a.Link)}
+	return rowResult{link: a.Link, existed: a.Replay != "" && im.predatesRun(a.Link)}
 }
 
 // existing returns the result of a row whose key already has the right link. An earlier row of
 // this run may have created it, but a restored link has a date that does not tell.
 func (im *importer) existing(link *client.Link, want client.NewLink) rowResult {
 	return rowResult{link: link, existed: want.History.Restore || im.predatesRun(link)}
-}
-
-// isNew reports whether the request has created the link of an answer. A node that accepts a
-// creation date marks all replays.
-func (im *importer) isNew(want client.NewLink, a client.BatchResult) bool {
-	return a.Replay == "" && (want.History.Restore || !want.History.CreatedAt.IsZero() || !im.predatesRun(a.Link))
 }
 
 func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt.After(im.began) }

@@ -36,7 +36,7 @@ type linkAPI struct {
 	// fault returns the fault of a request, counted from 1: "" for none, "503" for a refusal without effect,
 	// "lost" for a lost answer, and "busy" for a refusal of the first line only.
 	fault func(request int) string
-	old   bool // replays do not say whether a link was changed or deleted
+	vague bool // the node cannot find out whether the link of a replay was changed or deleted
 
 	mu       sync.Mutex
 	requests int
@@ -134,8 +134,8 @@ func (s *linkAPI) replay(link string) string {
 	json.Unmarshal([]byte(link), &its)
 	became := "unchanged"
 	switch now := s.links[its.Key]; {
-	case s.old:
-		return link
+	case s.vague:
+		became = "unknown"
 	case now == "":
 		became = "deleted"
 	case now != link:
