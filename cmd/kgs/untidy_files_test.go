@@ -153,7 +153,7 @@ func TestUntidyFileToRedeem(t *testing.T) {
 			if rapid.Bool().Draw(t, "ends with a letter") {
 				code = code[:11] + string(rune('A'+i))
 			}
-			reference := rapid.SampledFrom([]string{"order-17", "1001", "100000", "123456789012", "ann@shop.example", "Müller"}).Draw(t, "reference")
+			reference := rapid.SampledFrom([]string{"order-17", "1001", "100000", "123456789012", "ann@shop.example", "Müller", `TV 55"`}).Draw(t, "reference")
 
 			row := []string{code, reference, "Ann"}[:len(table.Header)]
 			if table.IsJSON {

@@ -170,7 +170,7 @@ func (j *JSON) nextRow() (Row, error) {
 		return Row{}, err
 	}
 
-	row := Row{Line: v.Line}
+	row := Row{Line: v.Line, text: v.Text}
 	if v.Kind != Object {
 		row.Fault = errors.New("a list or a single value is in the place of a row: want an object")
 		return row, nil

@@ -20,6 +20,7 @@
 package rowfile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -41,6 +42,14 @@ type Row struct {
 	Names []string // of the cells, in Normal form
 	Cells []string // without the spaces around them; a row of a table may end before its last column
 	Fault error    // why the row has no cells; the next rows can still be read
+
+	text []byte // as the file has it; valid until the next row is read
+}
+
+// HasQuoted reports whether the file has a cell of the row in correct quotes: "TV 55""" for TV 55", or "7" for 7. In
+// JSON, it finds only strings without escapes. Call it before you read the next row.
+func (r Row) HasQuoted(cell string) bool {
+	return bytes.Contains(r.text, []byte(`"`+strings.ReplaceAll(cell, `"`, `""`)+`"`))
 }
 
 // Cell returns the cell with the first of some names, in Normal form, that the row has. Otherwise it returns "".
@@ -192,7 +201,7 @@ func tableFile(t *Table, names []string) *File {
 
 	next := func() (Row, error) {
 		record, err := t.Next(cellsOf)
-		row := Row{Line: record.Line, Names: names, Fault: record.Fault}
+		row := Row{Line: record.Line, Names: names, Fault: record.Fault, text: record.Text}
 		for _, cell := range record.Cells {
 			row.Cells = append(row.Cells, strings.Trim(cell, Spaces))
 		}

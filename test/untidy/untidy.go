@@ -152,8 +152,8 @@ func (e *editor) part(rows [][]string, comma string) (lines []string) {
 
 func line(cells []string, comma string, quotesAll bool) string {
 	for i, cell := range cells {
-		if quotesAll || strings.Contains(cell, comma) {
-			cells[i] = `"` + cell + `"`
+		if quotesAll || strings.ContainsAny(cell, comma+`"`) {
+			cells[i] = `"` + strings.ReplaceAll(cell, `"`, `""`) + `"`
 		}
 	}
 	return strings.Join(cells, comma)

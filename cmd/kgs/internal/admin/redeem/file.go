@@ -91,7 +91,8 @@ func (f file) next() (entry, error) {
 	name, err := referenceColumn(row.Names)
 	e := entry{line: row.Line, code: row.Cell(codeName), reference: row.Cell(name), fault: err}
 	isExportedTable := slices.Contains(f.rows.Names, undoneName)
-	isExact := isExportedTable || f.rows.Names == nil // JSON has neither padding nor thousands separators
+	isJSON := f.rows.Names == nil
+	isExact := isExportedTable || isJSON // JSON has neither padding nor thousands separators
 	if isExportedTable {
 		e.code = textfile.FromInert(textfile.FromInertSemicolons(e.code))
 		e.reference = textfile.FromInert(textfile.FromInertSemicolons(e.reference))
@@ -109,13 +110,29 @@ func (f file) next() (entry, error) {
 		e.fault = errors.New("the reference is a formula that has failed, or that has no result: correct it in a spreadsheet")
 	case rowfile.IsDecimal(e.code):
 		e.fault = errors.New("a spreadsheet has changed the code: " + exportAgain)
-	case rowfile.IsDecimal(e.reference):
+	case isReformatted(e.reference, isJSON && row.HasQuoted(e.reference)):
 		e.fault = errors.New("a spreadsheet has changed the reference: " + exportAgain)
 	case isExact:
 	case rowfile.IsGrouped(e.reference):
 		e.fault = errors.New("the reference has thousands separators: remove them" + orJSON)
-	case strings.TrimRight(e.reference, rowfile.Separators+`"`) != e.reference:
+	case isPadded(e.reference, row):
 		e.fault = errors.New("the reference ends with a separator or a quote, as in a padded line: remove what follows the reference" + orJSON)
 	}
 	return e, nil
+}
+
+// isReformatted reports whether a program may have rewritten a reference as a number. A JSON string such as "1001.00"
+// is meant as text. But "1001.0" and "1.2E+11" are what pandas and a converted spreadsheet write, even as strings.
+func isReformatted(reference string, isJSONString bool) bool {
+	isMeantAsText := isJSONString && !strings.HasSuffix(reference, ".0") && !strings.ContainsAny(reference, "eE")
+	return rowfile.IsDecimal(reference) && !isMeantAsText
+}
+
+// isPadded reports whether the padding of a line has changed its reference. Spaces after the cell "1001" turn the
+// closing quote into a part of the reference. In the cell "TV 55""", the reference does end with a quote.
+func isPadded(reference string, row rowfile.Row) bool {
+	if strings.HasSuffix(reference, `"`) {
+		return !row.HasQuoted(reference)
+	}
+	return strings.TrimRight(reference, rowfile.Separators) != reference
 }
