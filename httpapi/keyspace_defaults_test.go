@@ -45,6 +45,37 @@ func TestWriterNeedsTheReceiptInANewKeyspace(t *testing.T) {
 	})
 }
 
+func TestTheAdviceOnAReceipt(t *testing.T) {
+	t.Parallel()
+	withShop(t, 3, func(t *testing.T, s *shop) {
+		for _, space := range []client.NewKeyspace{
+			{Name: "strict", Alphabet: "digits", Length: 9, RequireReceipt: true},
+			{Name: "lax", Alphabet: "digits", Length: 10, OptionalReceipt: true},
+			{Name: "orders", Alphabet: "digits", Length: 11, Standalone: true},
+		} {
+			check.Must(s.client("n2").CreateKeyspace(harness.Patient(t), space))
+		}
+
+		for _, tt := range []struct {
+			role        pb.Role
+			space, want string
+		}{
+			{pb.Role_WRITE, "default", "true"},
+			{pb.Role_KEYS, "default", "false"},
+			{pb.Role_EDITOR, "default", "false"},
+			{pb.Role_KEYS, "strict", "true"},
+			{pb.Role_ADMIN, "strict", "true"},
+			{pb.Role_WRITE, "lax", "false"},
+			{pb.Role_WRITE, "orders", "false"},
+		} {
+			token := "X-Api-Key: " + s.token(&pb.CreateToken{Role: tt.role})
+			body := `{"keyspace":"` + tt.space + `"}`
+			s.send("POST /v1/keys", body, token, "Prefer: receipt-advice").wantStatus(201).wantHeader("X-Kgs-Receipt-Needed", tt.want)
+			s.send("POST /v1/keys", body, token).wantStatus(201).wantHeader("X-Kgs-Receipt-Needed", "")
+		}
+	})
+}
+
 func TestNewVouchersAreRestricted(t *testing.T) {
 	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {

@@ -103,27 +103,32 @@ func TestPartialReturn(t *testing.T) {
 	clitest.CheckOneLine(t, got.Stderr, "2 of 3 keys were returned", "c is bound")
 }
 
-func TestTakePrintsTheReceiptThatLinksNeed(t *testing.T) {
+// A second request would halve the speed of a script under --rate-limit.
+func TestTakePrintsTheReceiptThatLinksNeedWithOneRequest(t *testing.T) {
 	for _, tt := range []struct {
-		role, keyspace string
+		advice, fields string
 		want           bool
 	}{
-		{"write", `{"writers_need_receipt":true}`, true},
-		{"editor", `{"writers_need_receipt":true}`, false},
-		{"admin", `{"require_receipt":true}`, true},
-		{"write", `{}`, false},
-		{"write", `{"writers_need_receipt":true,"standalone":true}`, false},
-		{"write", `no answer`, true},
+		{"true", "", true},
+		{"false", "", false},
+		{"", "", true}, // a node of 0.14.0
+		{"", `,"take":"7"`, false},
 	} {
 		url := clitest.API(t, map[string]http.HandlerFunc{
-			"POST /v1/keys":             clitest.Answer(201, `{"keyspace":"default","keys":["aaaaaa"],"receipt":"R3c"}`),
-			"GET /v1/keyspaces/default": clitest.Answer(200, tt.keyspace),
-			"GET /v1/tokens/self":       clitest.Answer(200, `{"role":"`+tt.role+`"}`),
+			"POST /v1/keys": func(w http.ResponseWriter, r *http.Request) {
+				if tt.advice != "" && strings.Contains(r.Header.Get("Prefer"), "receipt-advice") {
+					w.Header().Set("X-Kgs-Receipt-Needed", tt.advice)
+				}
+				clitest.Answer(201, `{"keyspace":"default","keys":["aaaaaa"],"receipt":"R3c"`+tt.fields+`}`)(w, r)
+			},
+			"/": func(_ http.ResponseWriter, r *http.Request) {
+				t.Errorf("the command also sent %s %s", r.Method, r.URL)
+			},
 		})
 
 		got := kgs.Run(t, "", "keys", "take", "--addr", url).Want(t, cli.ExitOK)
 		if got.Stdout != "aaaaaa\n" || strings.Contains(got.Stderr, "--receipt R3c") != tt.want {
-			t.Errorf("%s in %s: got %+v, want only the key on stdout, and the receipt on stderr: %t", tt.role, tt.keyspace, got, tt.want)
+			t.Errorf("%+v: got %+v, want only the key on stdout, and the receipt on stderr: %t", tt, got, tt.want)
 		}
 	}
 }

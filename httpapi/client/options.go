@@ -9,6 +9,7 @@ type options struct {
 	idempotencyKey string
 	local          bool
 	readAhead      bool
+	receiptAdvice  bool
 	floors         []string
 	terms          CodeTerms
 	hold           time.Duration // of a read; see call
@@ -26,6 +27,11 @@ func WithIdempotencyKey(key string) Option {
 // lag behind.
 func WithLocalRead() Option {
 	return func(o *options) { o.local = true }
+}
+
+// WithReceiptAdvice makes Take set Keys.LinksNeedNoReceipt. The node then takes longer to answer.
+func WithReceiptAdvice() Option {
+	return func(o *options) { o.receiptAdvice = true }
 }
 
 func optionsOf(opts []Option) (o options) {

@@ -44,6 +44,8 @@ type call struct {
 	// Once a response may have been lost, the retries go through the raft log, which does remember the answer. So a
 	// call wastes keys at most once.
 	buffered bool
+	// receiptAdvice asks the node whether links under the taken keys need the receipt.
+	receiptAdvice bool
 	// takes is the number of keys that the call takes.
 	takes int
 	// defaults marks a body that only states the defaults. Leaving it out is faster, but all
@@ -173,6 +175,9 @@ func (c *call) preferences(awaitsLeader bool) string {
 	all := make([]string, 0, 3)
 	if c.buffered && c.idempotencyKey != "" {
 		all = append(all, "buffered")
+	}
+	if c.receiptAdvice {
+		all = append(all, "receipt-advice")
 	}
 	if c.async {
 		all = append(all, "respond-async")

@@ -84,7 +84,7 @@ paths:
       responses:
         '201':
           description: The keys and their receipt.
-          headers: [X-Kgs-Receipt, X-Kgs-Take, X-Kgs-Not-Before, X-Kgs-Expires-At, X-Kgs-Warning]
+          headers: [X-Kgs-Receipt, X-Kgs-Receipt-Needed, X-Kgs-Take, X-Kgs-Not-Before, X-Kgs-Expires-At, X-Kgs-Warning]
           content:
             application/json:
               schema: Keys
@@ -2175,7 +2175,7 @@ components:
     Last-Event-ID: {name: Last-Event-ID, in: header, description: Like `after`. Browsers send it automatically., schema: {type: string}}
     Force: {name: force, in: query, description: 'Remove the node even if the remaining nodes have no healthy majority.', schema: {type: string, enum: ['true', 'false'], default: 'false'}}
     Prefer: {name: Prefer, in: header, description: 'With `respond-async`, the response is the job and does not wait for its end.', schema: {type: string}, example: respond-async}
-    PreferBuffered: {name: Prefer, in: header, description: 'With `buffered`, the `Idempotency-Key` only applies to voucher codes. Ordinary keys then come from the memory of the leader, which is faster, but a retry gets other keys.', schema: {type: string}, example: buffered}
+    PreferBuffered: {name: Prefer, in: header, description: 'With `buffered`, the `Idempotency-Key` only applies to voucher codes. Ordinary keys then come from the memory of the leader, which is faster, but a retry gets other keys. With `receipt-advice`, the response has `X-Kgs-Receipt-Needed`, and takes longer.', schema: {type: string}, example: buffered}
     RestoreID: {name: id, in: path, required: true, description: The id of the restore job., schema: {type: string}, example: 5f0c2a9be1d47308}
     Only: {name: only, in: query, description: 'Sends only the header of the backup, which `kgs snapshot inspect` can read. The header has no secrets, and cannot be restored.', schema: {type: string, enum: [header]}}
     Floor:
@@ -2249,6 +2249,7 @@ components:
     X-Kgs-Not-Before: {description: When the codes of a plain text response become valid., schema: {type: string}}
     X-Kgs-Expires-At: {description: When the codes of a plain text response expire., schema: {type: string}}
     X-Kgs-Take: {description: The id of a batch of codes in a plain text response., schema: {type: string}}
+    X-Kgs-Receipt-Needed: {description: 'With `Prefer: receipt-advice`, whether the caller needs the receipt to create links under the keys. Absent if the node cannot tell within a second.', schema: {type: string, enum: ['true', 'false']}, example: 'true'}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
     Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key, or an earlier redemption, undo or revocation, made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
