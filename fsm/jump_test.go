@@ -215,7 +215,7 @@ func TestRestoreKeepsTheCountOfRecoveries(t *testing.T) {
 	}
 }
 
-// Each recovery adds its margin to what a new key space skips. docs/keyspaces.md names these limits.
+// Each recovery adds its margin to what a new key space skips. docs/recovery.md names these limits.
 func TestRecoveriesLimitNewKeyspaces(t *testing.T) {
 	for _, c := range []struct {
 		length     uint32
