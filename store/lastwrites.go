@@ -1,0 +1,68 @@
+package store
+
+import (
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// lastWrites is a hash table of fixed size that gives an upper bound for the log index at which a key was last
+// written. One goroutine may call note while others call bound.
+//
+// A key's hash selects a bucket, and 16 more bits of the hash are the key's tag. A bucket has slots for the seven
+// tags that were written most recently, and one common bound for all other keys. For example, if eight keys of a
+// bucket are written at the indexes 1 to 8, the first key loses its slot. The bound is then 1 for that key and for
+// every key that was never written, and exact for the other seven.
+//
+// Keys with the same bucket and tag share a slot. That is safe, because the slot has the later of their writes.
+type lastWrites []writeBucket
+
+// writeBucket has the size of a CPU cache line.
+type writeBucket struct {
+	slots  [7]atomic.Uint64 // a log index in the high 48 bits, and a tag in the low 16
+	others atomic.Uint64    // the highest log index that has lost its slot
+}
+
+const tagBits = 16
+
+func (w lastWrites) bucketOf(key []byte) (bucket *writeBucket, tag uint16) {
+	hash := xxhash.Sum64(key)
+	return &w[(hash>>tagBits)%uint64(len(w))], uint16(hash)
+}
+
+// note records that a key is written at a log index.
+func (w lastWrites) note(key []byte, index uint64) {
+	bucket, tag := w.bucketOf(key)
+	bucket.slotFor(tag).Store(index<<tagBits | uint64(tag))
+}
+
+// slotFor returns the slot of a tag. If the tag has none, slotFor frees the slot with the oldest write.
+func (b *writeBucket) slotFor(tag uint16) *atomic.Uint64 {
+	oldest := &b.slots[0]
+	for i := range b.slots {
+		write := b.slots[i].Load()
+		if uint16(write) == tag {
+			return &b.slots[i]
+		}
+		if write < oldest.Load() {
+			oldest = &b.slots[i]
+		}
+	}
+
+	// This must precede the overwriting of the slot: a concurrent bound that misses the slot then reads others.
+	if index := oldest.Load() >> tagBits; index > b.others.Load() {
+		b.others.Store(index)
+	}
+	return oldest
+}
+
+// bound returns a log index after which the key has not been written.
+func (w lastWrites) bound(key []byte) uint64 {
+	bucket, tag := w.bucketOf(key)
+	for i := range bucket.slots {
+		if write := bucket.slots[i].Load(); uint16(write) == tag {
+			return write >> tagBits
+		}
+	}
+	return bucket.others.Load()
+}
