@@ -133,6 +133,15 @@ func (o Options) draftRoom() int {
 	return int(mib << 20)
 }
 
+// fileBytes returns the size of new files in the nth level that has files, counted from 0.
+//
+// Pebble's default is 2 MiB in level 0, and twice as much in each further level. But an iterator keeps only one
+// file of each level open, so with small files, nearly every lookup of a random key must switch files in every level.
+// Larger files have larger bloom filters, which must fit into the cache. So their size follows that of the memtables.
+func (o Options) fileBytes(n int) int64 {
+	return max(2<<20<<n, int64(o.MemTableBytes/4))
+}
+
 // pebbleOptions returns the tuned Pebble options; doc.go has the measurements.
 func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 	p := &pebble.Options{
@@ -155,6 +164,7 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 	p.Experimental.TombstoneDenseCompactionThreshold = -1
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)
+		p.TargetFileSizes[i] = o.fileBytes(i)
 	}
 	return p
 }
