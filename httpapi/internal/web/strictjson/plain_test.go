@@ -67,7 +67,7 @@ func TestTheFastPathAgreesWithTheStrictDecoder(t *testing.T) {
 	texts := []string{`""`, `"a"`, `"é,}"`, `"\"]"`, `"\\"`, `"\n\u00e9"`, `"\ud83d\ude00"`, `"\ud83d"`, `"null"`, `null`}
 	numbers := []string{`0`, `301`, `1234567890`, `-1`, `01`, `1.0`, `1e2`, `null`}
 	flags := []string{`true`, `false`, `null`}
-	lists := []string{`[]`, `["a"]`, `[ "]" , "\"" ]`, `["a","b","c"]`, `["a",null]`, `["\udc00"]`, `[{"a":[1]},[]]`, `null`}
+	lists := []string{`[]`, `["a"]`, `[ "a" , "" ]`, `["a",]`, `["a" "b"]`, `[ "]" , "\"" ]`, `["a","b","c"]`, `["a",null]`, `["\udc00"]`, `[{"a":[1]},[]]`, `null`}
 	objects := []string{`{}`, `{"a":"}"}`, `{ "a" : "b", "a":"c" }`, `{"a":{"b":[]}}`, `null`}
 	kinds := []struct {
 		names  string
