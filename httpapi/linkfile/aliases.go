@@ -125,8 +125,9 @@ func hashLink(link client.NewLink) uint64 {
 		maphash.WriteComparable(&h, text)
 	}
 
-	fmt.Fprintln(&h, link.MaxVisits, link.ExpiresAt.UnixMilli(), link.NotBefore.UnixMilli())
-	fmt.Fprintln(&h, cmp.Or(link.Redirect, http.StatusFound), link.ForwardQuery, link.Paused)
+	maphash.WriteComparable(&h, [...]int{link.MaxVisits, cmp.Or(link.Redirect, http.StatusFound)})
+	maphash.WriteComparable(&h, [...]int64{link.ExpiresAt.UnixMilli(), link.NotBefore.UnixMilli()})
+	maphash.WriteComparable(&h, [...]bool{link.ForwardQuery, link.Paused})
 	for _, r := range link.Rules {
 		visitors := strings.ToLower(fmt.Sprint(r.Device, r.Languages, r.Countries))
 		fmt.Fprintln(&h, r.URL, strings.ReplaceAll(visitors, "_", "-"), r.Query, r.From.UnixMilli(), r.Before.UnixMilli())

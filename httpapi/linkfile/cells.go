@@ -225,6 +225,10 @@ func isZero(cell string) bool { return strings.HasPrefix(cell, "0") && zero().Ma
 
 // isUnset reports whether a cell says that a feature is off, or that there is no limit.
 func isUnset(cell string) bool {
+	if strings.HasPrefix(cell, "20") { // saves time for most dates
+		return false
+	}
+
 	set, err := flagOf(cell)
 	return err == nil && !set ||
 		isBlank(cell) ||

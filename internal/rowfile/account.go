@@ -103,7 +103,14 @@ var (
 )
 
 // IsDecimal reports whether a cell may be a whole number that a program has rewritten, as 1.2E+5 or 123456.0.
-func IsDecimal(cell string) bool { return cell != "" && cell[0] <= '9' && decimal().MatchString(cell) }
+func IsDecimal(cell string) bool {
+	mayMatch := cell != "" && cell[0] <= '9' && strings.ContainsAny(cell, ".,+") // saves time for most cells
+	return mayMatch && decimal().MatchString(cell)
+}
 
 // IsGrouped reports whether a cell is a number with thousands separators, such as 123,456.
-func IsGrouped(cell string) bool { return cell != "" && cell[0] <= '9' && grouped().MatchString(cell) }
+func IsGrouped(cell string) bool {
+	// The first separator comes after at most three digits. Checking that saves time for counts and dates.
+	mayMatch := len(cell) >= len("1,000") && cell[0] <= '9' && strings.Trim(cell[:4], "0123456789") != ""
+	return mayMatch && grouped().MatchString(cell)
+}
