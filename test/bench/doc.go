@@ -26,7 +26,7 @@
 // rival fails a request counts neither for the rival's median nor for the range. The row has no result unless most
 // rounds count.
 //
-// make bench ONLY=summary measures the rows of docs/benchmarks.md, and writes summary.md and summary.svg. The
+// make bench ONLY=summary measures the rows of docs/benchmarks.md, and saves them as a table and a chart. The
 // summary starts with the replicated peers, with and without TLS. Unreplicated peers and upper limits follow.
 //
 // # The main rows
