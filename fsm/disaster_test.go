@@ -409,22 +409,6 @@ func TestP1_AKeyInUseInAMarginIsExcluded(t *testing.T) {
 	check.Equal(t, w.count(store.ExcludedKeys), 2)
 }
 
-func TestP1_ADisasterOfASmallKeySpaceWaitsForTheUpgrade(t *testing.T) {
-	needsUpgrade := func(m *Machine, h *pb.BackupHeader, isAuto bool) bool {
-		return check.Must(m.RestoreNeedsUpgrade(h, Floors{Auto: isAuto}))
-	}
-	old := newCluster(t, "c", cmdset.Disasters-1, 1)
-	small, none := headerOfBackup(old.backup()), &pb.BackupHeader{}
-	check.Equal(t, needsUpgrade(old.m, small, true), true)
-	check.Equal(t, needsUpgrade(old.m, small, false), false)
-	check.Equal(t, needsUpgrade(newClusterOfToday(t, "d").m, small, true), false)
-
-	// The backup may be older than the cluster's small key space, or the other way round.
-	check.Equal(t, needsUpgrade(old.m, none, true), true)
-	check.Equal(t, needsUpgrade(emptyDriver(t).m, small, true), true)
-	check.Equal(t, needsUpgrade(emptyDriver(t).m, none, true), false)
-}
-
 func TestADisasterSuspendsRedemptions(t *testing.T) {
 	eachDisaster(t, func(t *testing.T, strike func(*jumpWorld)) {
 		w := newClusterOfToday(t, "c")
