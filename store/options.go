@@ -136,10 +136,14 @@ func (o Options) draftRoom() int {
 // fileBytes returns the size of new files in the nth level that has files, counted from 0.
 //
 // Pebble's default is 2 MiB in level 0, and twice as much in each further level. But an iterator keeps only one
-// file of each level open, so with small files, nearly every lookup of a random key must switch files in every level.
-// Larger files have larger bloom filters, which must fit into the cache. So their size follows that of the memtables.
+// file of each level open, so with small files, most lookups of a random key must switch files in every level.
+// So a node with large memtables writes files of at least 8 MiB.
+//
+// Do not raise that size. The bloom filter of a file with short rows takes up to a quarter of the file, and Pebble
+// caches it only if it fits into one shard of the cache, which can be as small as 4 MiB on a machine with many
+// cores. With files of 16 MiB, a lookup on such a machine reread the filter, and took a millisecond.
 func (o Options) fileBytes(n int) int64 {
-	return max(2<<20<<n, int64(o.MemTableBytes/4))
+	return max(2<<20<<n, int64(o.MemTableBytes/8))
 }
 
 // pebbleOptions returns the tuned Pebble options; doc.go has the measurements.
