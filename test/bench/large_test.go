@@ -20,7 +20,7 @@ const largeMemory = 2048 // MiB
 // request fails, a link is wrong, a node exceeds its memory budget, or a node needs a snapshot
 // except to join.
 //
-// Two nodes always join. ONLY selects among the other steps: kill, restore, find and restore-new.
+// Two nodes always join. ONLY selects among the other steps: kill, restore, find and loss.
 func TestLarge(t *testing.T) {
 	setting(t, "KGS_BENCH_LARGE")
 	o := options{links: 50_000_000}
@@ -42,7 +42,7 @@ func TestLarge(t *testing.T) {
 	if o.only.MatchString("kill") {
 		l.killLeader()
 	}
-	if o.only.MatchString("restore") || o.only.MatchString("restore-new") {
+	if o.only.MatchString("restore") || o.only.MatchString("loss") {
 		l.backUp()
 	}
 	if o.only.MatchString("restore") {
@@ -51,7 +51,7 @@ func TestLarge(t *testing.T) {
 	if o.only.MatchString("find") {
 		l.step("Build the index of `find_if_exists`", l.indexURLs)
 	}
-	if o.only.MatchString("restore-new") {
+	if o.only.MatchString("loss") {
 		l.restoreIntoNewCluster()
 	}
 
