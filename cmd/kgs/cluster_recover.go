@@ -204,9 +204,9 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver decides whether members whose host names did not resolve have stopped. Kubernetes and Compose drop
-// the name of a stopped container. So trustResolver looks up each such name again, and marks the member as stopped if
-// the name still does not resolve.
+// trustResolver decides whether members whose host names did not resolve have stopped. Kubernetes and Docker Compose
+// remove the DNS name of a stopped container. So trustResolver looks up each such name again, and marks the member as
+// stopped if the name still does not resolve.
 //
 // That conclusion is wrong if the DNS resolver is down, or belongs to another network. So trustResolver first looks
 // up knownHost (--known-host), a name that must resolve, and returns an error if that lookup fails.

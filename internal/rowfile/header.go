@@ -87,8 +87,9 @@ func (h *Header) rank() rank {
 }
 
 // FindHeader finds the table's header among the lines above the first data row. It chooses the line with the most
-// column names that v knows, or else the first line that is as wide as the table. It returns nil if it finds no
-// header. It returns an error if the header comes after a line that could be data, because that line would be lost.
+// column names that the vocabulary v knows, or else the first line that is as wide as the table. It returns nil if it
+// finds no header. It returns an error if the header comes after a line that could be data, because that line would be
+// lost.
 //
 // The header may contain no known name. The caller must then decide whether the row really names columns, or is
 // just a title above a plain list.

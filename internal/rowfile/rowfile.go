@@ -7,9 +7,10 @@
 // as wide as the table. The separator, such as a comma or a tab, is the character that splits the header into its
 // names. In JSON, each object is a row, and the object's members are the cells.
 //
-// Every row is accounted for: a command applies it, finds it already applied, or lists it as refused. So a line is
-// skipped as a title or a header only if it could not be a row, and a command finds a fault of the whole file before
-// its first write (see account.go). If a file is ambiguous, the error names the line and the cause.
+// No row is lost silently: a command applies the row, finds it already applied, or lists it as refused. To keep that
+// promise, the package skips a line as a title or a header only if the line could not be a row. A command also checks
+// for faults that affect the whole file before its first write (see account.go). If a file is ambiguous, the error
+// names the line and the cause.
 //
 // Open applies all these rules. The importer of links calls the steps itself
 // (Preview.FindHeader and then Table, or JSON), because it can also recognize a column by the URLs in it.

@@ -109,9 +109,9 @@ func (t *Table) clean(line []byte) (text []byte, padding string) {
 	return t.unwrap(bare), t.Padding[len(t.Padding)-(len(line)-len(bare)):]
 }
 
-// unwrap repairs a row that is quoted as a single cell: "a;b;c" becomes a;b;c. A spreadsheet saves rows like this
-// if it did not recognise the separator when it opened the file. The spreadsheet quotes either all rows, or only
-// the rows that contain a quote or the spreadsheet's own separator.
+// unwrap repairs a row that is quoted as a single cell: "a;b;c" becomes a;b;c. That happens if a spreadsheet did not
+// recognize the separator when it opened the file, and so put each row into one cell. When it saves the file, the
+// spreadsheet quotes either all rows, or only the rows that contain a quote or the spreadsheet's own separator.
 //
 // In a comma-separated file, the row "a,b" may instead be a single URL that contains a comma. So unwrap leaves that
 // row alone, unless the header is quoted as a single cell too.

@@ -1,8 +1,9 @@
 // Package uuidv7 makes the idempotency keys of the Go client and the load generator.
 //
-// A version 7 UUID (RFC 9562) begins with the time. So a node stores the idempotency records of recent
-// requests side by side, and when it looks up a new key, it can skip the store's files with older records. A
-// random key would fall into the key range of nearly every file.
+// A version 7 UUID (RFC 9562) begins with a timestamp, so new keys sort after old keys. That makes it cheap for a node
+// to check whether it has seen an idempotency key. The store keeps its records in sorted files, and a new key lies
+// outside the range of the files with older records, so the lookup skips those files. A random key would fall into the
+// range of nearly every file.
 package uuidv7
 
 import (

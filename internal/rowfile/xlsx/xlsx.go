@@ -1,10 +1,10 @@
-// Package xlsx reads the cells of an Excel workbook (ECMA-376), one row at a time. It keeps the
-// packed file, the shared strings and the hyperlinks in memory, and limits each of them, so a
-// server can pass it any upload.
+// Package xlsx reads the cells of an Excel workbook (ECMA-376), one row at a time. It keeps the compressed file, the
+// workbook's table of shared strings and the hyperlinks in memory. Each of the three has a size limit, so a server can
+// safely pass any upload to the package.
 //
-// The package uses only archive/zip and encoding/xml. In a workbook, the hyperlinks come after the rows. So
-// the libraries that stream rows either leave the hyperlinks out, or load the whole sheet into memory to find
-// them.
+// The package is built on archive/zip and encoding/xml, because existing libraries handle hyperlinks poorly. A workbook
+// stores its hyperlinks after the rows, so a library that streams rows either leaves the hyperlinks out, or loads the
+// whole sheet into memory to find them.
 package xlsx
 
 import (

@@ -12,13 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters corrects the numbers of burned (discarded) and remaining keys in done, the result of a restore, before
-// the command prints them. The API's result would mislead the admin: it counts keys that were issued after the backup
-// as burned, and keys that an admin has excluded as remaining. So useCounters overwrites both numbers with each key
-// space's current counters.
+// useCounters corrects two numbers in the result of a restore (done) before the command prints them: how many keys are
+// burned (discarded), and how many are left. The API's numbers would mislead the admin. They count the keys that were
+// issued after the backup as burned, and excluded keys as left. So useCounters fetches each key space's current
+// counters, and uses those instead.
 //
-// These counters are totals for a whole key space, whereas done has one entry for each key length. All entries of a
-// key space thus get the same numbers, and the command prints only the last entry.
+// done has one entry for each key length of a key space, but the counters are totals for the whole key space.
+// useCounters writes the totals into every entry, and the command prints only the key space's last entry.
 //
 // JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the restore
 // itself succeeded.
@@ -55,9 +55,9 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 // cost is the number of keys that each key space has burned (discarded because they may have been issued), and the
 // number that it has left.
 //
-// before and after are the node's key counts from before and after the recovery. If they are equal, the estimates
-// stay. That happens if the recovery cannot take effect until the node starts, because only a running node can apply
-// the log entries that precede it.
+// before and after are the node's key counts from before and after the recovery. If they are equal, the estimates stay.
+// Equal counts mean that the recovery has not taken effect yet: its log entry waits behind earlier entries that only a
+// running node can apply.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

@@ -12,8 +12,8 @@ const minAhead = 32 << 10
 // pacedPipe is a buffered pipe from the source of a file, such as a node that streams a backup, to the S3 client.
 //
 // The client uploads the file in parts, and does not read while it sends a part. On a slow connection that takes
-// minutes, and the blocked source would time out. So the buffer grows with the upload's progress: for each byte
-// that the client sends, the source may write one more byte, up to the size of one part.
+// minutes, and the blocked source would time out. To keep the source moving, the pipe accepts one more byte from the
+// source for each byte that the client sends. The buffer holds at most one part.
 type pacedPipe struct {
 	mu      sync.Mutex
 	changed sync.Cond

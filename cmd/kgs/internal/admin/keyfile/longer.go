@@ -42,13 +42,13 @@ func (l longerKeys) count() (sum int) {
 // joined returns an entry of the file that is probably two keys run together, such as 123456654321 in a key space of
 // 6 digits.
 //
-// Such an entry could also be one long key, because a key space can grow. But it grows by one character at a time: if
-// keys of 12 digits were in use, the file would also have keys of 7 to 11 digits. So joined suspects an entry only if
-// the file skips one of the shorter lengths.
+// Such an entry could also be one valid key, because a key space moves on to longer keys when it runs out. But keys
+// grow by one digit at a time: if keys of 12 digits were in use, the file would also have keys of 7 to 11 digits. So
+// joined reports the entry only if the file lacks one of those lengths.
 //
-// Keys that are stored as integers lack their leading zeros, so two of them can join without skipping a length:
-// 999995 and 2 make 9999952. For integers, joined therefore also suspects an entry if fewer than minPaddedKeys keys
-// have its length.
+// That test is not enough for keys that were stored as integers, and so lost their leading zeros. For example, 999995
+// and 000002 join to form 9999952, which is just one digit longer than a key. For such files, joined also reports an
+// entry if fewer than minPaddedKeys entries have the same length.
 func (l longerKeys) joined(f Form) (_ Entry, ok bool) {
 	for i, extra := range slices.Sorted(maps.Keys(l)) {
 		keys := l[extra]

@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// mayForgive reports whether text may be another spelling of a key, which the cluster would accept. An example is a
-// voucher code that is printed in groups. The cluster accepts other spellings only for voucher codes, and for keys in
-// Crockford's alphabet. mayForgive is more lenient than the cluster, so the cluster may still refuse the text.
+// mayForgive reports whether text could be a valid key in a different spelling, such as a voucher code that is printed
+// in groups with hyphens. The cluster accepts different spellings only for voucher codes, and for keys in Crockford's
+// base32 alphabet. The check is only approximate: the cluster may still refuse a text that passes.
 func (f Form) mayForgive(text string) bool {
 	if !f.redeemable && !strings.EqualFold(f.space.Alphabet, keyspace.Alphabets["crockford32"]) {
 		return false

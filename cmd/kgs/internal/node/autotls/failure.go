@@ -38,8 +38,8 @@ var causes = map[string]string{
 // These lists say how long to wait before ordering a certificate again: the first element applies after one failure,
 // the second after two failures in a row, and so on. The last element repeats.
 //
-// The delays in the list named backoff stay within a rate limit of Let's Encrypt, which allows five failed validations
-// for a host name, and then one every 12 minutes. One attempt can fail two validations.
+// The list named backoff is chosen to stay within a rate limit of Let's Encrypt. For each host name, that CA allows
+// five failed validations, and then one more every 12 minutes. A single attempt can count as two failed validations.
 var (
 	backoff            = []time.Duration{5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour}
 	unreachableBackoff = []time.Duration{15 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour}

@@ -12,15 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// keptID returns the id of the row that records host as a former host of the base URL. The cluster keeps the
-// certificate of such a host, because short links with that host may have been printed.
+// keptID returns the id of the row that makes the cluster keep the certificate of host, a former host of the base URL.
+// The certificate is still needed, because short links with that host may have been printed.
 //
-// The row poses as the ACME settings of a node, under an id that no real node can have. So older releases, which know
-// nothing of former hosts, keep the certificate too.
+// The row is stored among the nodes' ACME settings, as if it belonged to a node named "~" + host. No real node can have
+// that name. Older releases know nothing of former hosts, but they see a node that uses the host, and so keep the
+// certificate too.
 //
-// Older releases use the CA that most nodes name in their settings, so the row also gets a vote on the CA. That vote
-// never wins. The row names its own id as its CA (Directory), which no other row does, and "~" sorts last, which
-// loses every tie.
+// This fake node must not change which CA an older release uses. Such a release picks the CA that the most rows name,
+// and breaks a tie by sort order. So the row names its own id as its CA (Directory). No other row names that CA, and
+// "~" sorts last, so it loses every tie.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {

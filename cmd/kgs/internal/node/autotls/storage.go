@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// storage implements certmagic's Storage on top of the replicated state. A storage is usable only while this node
-// holds its lease, the cluster-wide lock for ordering certificates.
+// storage implements certmagic's Storage on top of the replicated state. A storage is usable only while this node holds
+// the cluster-wide lock for ordering certificates (see lease).
 //
 // Reads use the node's own copy of the state. That copy is current, because only the lock's holder writes, and this
 // node has applied the writes of earlier holders. Writes ignore the caller's context, and are canceled when the node

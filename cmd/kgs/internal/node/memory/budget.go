@@ -53,11 +53,11 @@ func toMiB(bytes uint64) int { return int(min(bytes>>20, math.MaxInt32)) }
 
 // share returns how much memory a node may use, given the machine's memory and the limit of the node's cgroup. Pass 0
 // for a value that is unknown.
-//   - Under a cgroup limit, the node gets three quarters of the limit, which leaves room for the program's code and
-//     the page cache. A very high limit is usually shared by many programs, so the node gets at most half of the
-//     machine's memory. That cap is never below usualBudget.
-//   - Without a limit, the node gets a quarter of the machine's memory. On a small machine, it gets usualBudget
-//     instead, but at most three quarters of the memory.
+//   - Under a cgroup limit, the node gets three quarters of the limit, which leaves room for the program's code and the
+//     page cache. But a very high limit is usually shared by many programs. So the node gets no more than half of the
+//     machine's memory, or usualBudget (256 MiB) if that is larger.
+//   - Without a limit, the node gets a quarter of the machine's memory. If that is less than usualBudget, the node gets
+//     usualBudget, but no more than three quarters of the machine's memory.
 func share(machine, limit int) Budget {
 	switch {
 	case limit > 0 && (limit < machine || machine == 0):

@@ -14,8 +14,8 @@ import (
 // creates a quarter fewer links in batches. So a small heap runs with GOGC=800, and may grow to nine times its live
 // data.
 //
-// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node
-// lowers GOGC until the garbage between two collections fits into the constant room.
+// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node lowers
+// GOGC until at most 256 MiB of garbage (the constant room) builds up between two collections.
 const (
 	maxPercent = 800
 	minPercent = 25

@@ -17,12 +17,12 @@ type Plan struct {
 	Links  int // the link cache
 }
 
-// Divide splits a node's memory budget between the store's block cache and the link cache. If blocks is not 0, it
-// fixes the size of the block cache, and the plan's Total exceeds the budget if necessary.
+// Divide splits a node's memory budget between the store's block cache and the link cache. The parameter blocks is 0 by
+// default. Any other value is used as the size of the block cache, even if the plan's Total then exceeds the budget.
 //
-// The node needs MinBudget for everything else. The caches get three quarters of the remainder, and the last
-// quarter is room for garbage. Each cache normally gets half: the link cache makes redirects fast, and the block
-// cache is needed to store their visits. For example, in MiB:
+// Divide first sets MinBudget aside for everything but the caches. The caches get three quarters of the remainder, and
+// the last quarter is room for garbage. Each cache normally gets half: the link cache makes redirects fast, and the
+// block cache is needed to store their visits. For example, in MiB:
 //
 //	budget  block cache  link cache
 //	192     32           16

@@ -15,8 +15,8 @@ import (
 // ineffectiveSettings returns warnings about settings that have no effect without another setting, such as
 // --backup-keep without --backup-dir.
 //
-// Only the log and 'kgs config print' show these warnings. Earlier releases let such a node start and pass 'kgs
-// status --check', and that must not change.
+// These warnings appear only in the log and in 'kgs config print', not in the cluster's status. With earlier releases,
+// a node with such settings starts and passes 'kgs status --check', and an upgrade must not break that.
 func (f *nodeFlags) ineffectiveSettings(flags *pflag.FlagSet, from settings.Sources) (warnings []string) {
 	backupDir, isBucket := f.backups.Dir()
 	hasGroupRule := slices.ContainsFunc(f.signIn.Roles, func(rule string) bool { return strings.HasPrefix(strings.TrimSpace(rule), "group:") })

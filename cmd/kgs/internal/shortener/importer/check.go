@@ -92,8 +92,8 @@ func (im *importer) checkEach(ctx context.Context, rows []linkfile.Row, answers 
 // keyToFetch returns the key of the link that the importer must fetch to learn the outcome of a row, or "" if the
 // cluster's answer already tells the outcome. want is the link that the row asked for, and a is the answer.
 //
-// For example, a node answers a retry with the stored result of the first attempt. That result may not say whether
-// somebody has changed or deleted the link since.
+// For example, if an earlier import created the row's link, the node repeats its stored answer from that import. That
+// answer may not say whether somebody has changed or deleted the link since, so the importer must fetch the link.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil && !im.hasOtherOwner(*a.Own, want):

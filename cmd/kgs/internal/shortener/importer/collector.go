@@ -11,9 +11,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// An import allocates much, and usually keeps only a few MiB. Go's default lets the heap grow by as much as is live,
-// so the garbage collector would run after every few batches. A fixed higher percentage would instead multiply the
-// memory of an import that remembers millions of rows. So the percentage follows the live heap.
+// These constants tune the garbage collector during an import. An import allocates a lot, but usually has only a few
+// MiB of live data. With the default GOGC=100, the collector would run after every few batches. A fixed high GOGC would
+// waste memory in the opposite case, an import that remembers millions of rows. So the importer uses a high GOGC while
+// there is little live data, and lowers GOGC as the live data grows.
 const (
 	garbageRoom    = 64 << 20 // bytes of garbage between two collections
 	defaultPercent = 100

@@ -34,12 +34,12 @@ type firstLook struct {
 
 // look reads a whole file, to preview the import. It fails if the file cannot be imported with these options.
 //
-// A file from another shortener may contain that shortener's short codes, which the import drops unless it is told to
-// keep them. look then sets offersCodes, so that the command asks whether to keep the codes. It does not if the user
-// has already chosen, or cannot be asked.
+// A file from another shortener may contain short codes, such as "abc" in bit.ly/abc. By default, the import drops
+// these codes, and gives the links new keys. If that would happen, look sets offersCodes, and the command then asks the
+// user whether to keep the codes. look leaves offersCodes false if the user has already chosen, or cannot be asked.
 //
-// The command must ask before the import. Importing the file again with the codes would duplicate the links and their
-// visits.
+// The question has to come first, because the choice cannot be corrected later: a second import that keeps the codes
+// would duplicate the links and their visits.
 func look(ctx context.Context, in *io.SectionReader, o options) (*firstLook, error) {
 	mayAsk := o.mayAsk()
 	l, err := readAll(ctx, in, o.Options)

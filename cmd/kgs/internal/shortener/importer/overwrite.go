@@ -76,13 +76,16 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	return rowResult{err: taken.Err}
 }
 
-// hasShrunkLimit reports whether link has a lower visit limit than its row (want) only because an earlier import
-// subtracted the used visits. An import that does not keep visit counts does that: a row with 9 of 10 visits used
-// becomes a link with the limit 1. Overwriting that limit with the row's 10 would give the link 9 visits back.
+// hasShrunkLimit reports whether an earlier import lowered the visit limit of link on purpose, so that the limit in the
+// file's row (want) must not overwrite it.
 //
-// The same numbers arise if the user exported the link, and raised the limit in the file by exactly the link's
-// visits. If neither the link's visits nor its creation time tell the two cases apart, hasShrunkLimit returns an
-// error.
+// An import that does not keep visit counts subtracts the used visits from the limit. For example, a row with a limit
+// of 10 and 9 visits becomes a link with a limit of 1 and no visits. If a second import set the limit to 10, the link
+// would allow 9 visits too many.
+//
+// However, the user may really want the higher limit: a link with a limit of 10 and 3 visits is exported, and the user
+// changes the 10 to 13. In both cases, the link's limit equals the row's limit minus the row's visits. hasShrunkLimit
+// uses the link's visit count and creation time to tell the cases apart, and returns an error if it cannot.
 func hasShrunkLimit(link client.Link, want client.NewLink) (bool, error) {
 	used, created := want.History.Visits, want.History.CreatedAt
 	if want.History.Restore || used == 0 || used >= want.MaxVisits || link.MaxVisits != want.MaxVisits-used {
@@ -138,9 +141,9 @@ func (im *importer) refuseNew(ctx context.Context, b *batch, indexes []int) (res
 // hasOtherPassword reports whether an imported row (want) may have a different password than the existing,
 // password-protected link.
 //
-// If the row has a password hash, only a node can compare that hash with the stored hash, and a node compares only
-// whole links. So hasOtherPassword copies the existing link, inserts the row's hash, and asks in a dry run whether
-// exactly that link exists.
+// If the row has a password hash, the importer cannot compare it with the stored hash, which only the nodes know. But a
+// dry run of a creation reports whether an identical link exists. So hasOtherPassword sends a dry run for a copy of the
+// existing link with the row's hash. If the link is not identical, the hashes differ.
 //
 // If the row has a plain password, no comparison is possible. The password then counts as different if the import
 // overwrites links.

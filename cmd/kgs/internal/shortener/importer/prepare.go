@@ -37,9 +37,9 @@ func parseMap(values []string) (map[string]string, error) {
 	return pairs, nil
 }
 
-// askCluster fills in the import options that depend on the cluster. One is the cluster's time, which new links get.
-// The others say whether the user's token may import a link's history, such as its creation time and its author.
-// askCluster fails only if no address leads to a node.
+// askCluster fills in the import options that depend on the cluster: the cluster's current time, and whether the user's
+// token may import a link's history, such as its creation time and its author. askCluster fails only if no address
+// leads to a node.
 //
 // If the cluster does not answer in time, askCluster assumes that the token may import histories. If that guess is
 // wrong, the cluster refuses the rows, and the user can simply import them again. The opposite mistake is harder to

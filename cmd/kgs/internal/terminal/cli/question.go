@@ -38,8 +38,8 @@ func NewQuestion(cmd *cobra.Command) *Question {
 // IsConfirmed reports whether the user has given --yes, or has answered yes.
 func (q *Question) IsConfirmed() bool { return q.yes }
 
-// IsDue reports whether the command must ask now: a person typed the command, and has not confirmed yet. After a
-// yes, IsDue is false, so a command that retries until --timeout asks only once.
+// IsDue reports whether the command must ask the question now. That is the case if a person typed the command, and has
+// not confirmed yet. Once the person answers yes, IsDue returns false, so a command that retries does not ask again.
 //
 // A script is never asked, even if it runs on a terminal. The script may have been written for a release that did
 // not ask this question.
