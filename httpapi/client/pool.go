@@ -42,8 +42,8 @@ var errOverdue = fmt.Errorf("%w: the pool's request timed out: %w", ErrOutcomeUn
 // of one request, it already sends the next request, for as many keys as it has recently handed out in two seconds. A
 // Pool is safe for concurrent use.
 //
-// A pool starts with 10 keys. Beyond those, it never holds more keys than it has handed out, unless PoolConfig.Min asks
-// for more. So a short job ties up few keys.
+// A pool starts with 10 keys. After that, it never holds more keys than it has handed out so far, unless PoolConfig.Min
+// asks for more. So a short job ties up few keys.
 //
 // Some platforms start several copies of a process from one memory snapshot (Lambda SnapStart, Firecracker). If the
 // snapshot contains a pool, every copy hands out the same keys. The pool cannot notice that, so create it after the

@@ -10,12 +10,14 @@ import (
 // with several IP addresses. Each new connection to such an address may reach another node, but it may also reach the
 // faulty node several times in a row. The Client takes four measures:
 //   - The first four attempts of a call send "Prefer: require-leader". A node that is cut off from the leader then
-//     refuses at once, and closes the connection. Later attempts let the node wait for a leader, provided that the call
-//     has tried each address, and that the wait ends a second before the call's deadline.
+//     refuses at once and closes the connection, so the next attempt can reach another node. Later attempts omit the
+//     header, and let the node wait for a leader. They omit it only if the call has tried each address, and the node's
+//     wait would end a second before the call's deadline.
 //   - If the Client has only one address, a call makes its first four attempts without waiting for the Retry-After of a
 //     busy node, because the next attempt may reach another node.
 //   - New connections prefer the IP addresses that have not failed. If connecting takes over 250 ms, the Client also
-//     dials the next IP address. If the Client has only one address, with one IP address, it dials that one again.
+//     dials the next IP address. If there is no other address or IP address to try, the Client dials the same IP
+//     address a second time.
 //   - If the Client has only one address, it may hedge early, as described below.
 //
 // A hedge is a second attempt that starts while the first is still unanswered (see hedge.go). If a hedge succeeds at
@@ -23,8 +25,8 @@ import (
 // times. Slow responses turn that off. There are two exceptions:
 //   - A call that may take long even at a healthy node, such as a batch, gets no early hedge. The hedge would repeat
 //     its work.
-//   - A request for several keys waits for the hedge delay that a Client with four addresses would use, because a
-//     needless hedge would waste its keys.
+//   - A request for several keys hedges less eagerly, because a needless hedge would waste its keys. It uses the normal
+//     hedge delay, computed as if the Client had four addresses.
 //
 // If Config.HTTPClient has its own transport, that transport does the dials and handshakes in its own way.
 
@@ -50,8 +52,8 @@ func (t *attempt) avoidNode(err error) {
 		t.avoidIP()
 	}
 
-	// If the node answered that it cannot serve requests, replace the client's other connections too, because they
-	// may lead to the same node. That is likely only if both of these hold:
+	// If the node answered that it cannot serve requests, the client's other connections to this address may lead to
+	// the same node, and should be replaced. Replace them only if both of these hold:
 	//   - The server closed this connection after the refusal, as a node does. A connection that stays open leads to
 	//     a proxy, which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection
 	//     itself.)

@@ -77,8 +77,8 @@ type call struct {
 }
 
 // idempotentCall returns a call for a change that is safe to repeat as long as the attempts do not overlap, such as a
-// change of membership. The call therefore goes to one node at a time. It has an idempotency key only so that the
-// Client treats it as retryable.
+// change of membership. The call therefore goes to one node at a time. The call does not depend on an idempotency key.
+// It gets one anyway, because the Client retries calls that have one.
 func idempotentCall(method, path string) *call {
 	return &call{method: method, path: path, idempotencyKey: keyOrNew(""), alone: true}
 }

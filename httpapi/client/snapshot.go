@@ -121,9 +121,9 @@ func WithFloor(keyspace string, position uint64) Option {
 	return func(o *options) { o.floors = append(o.floors, fmt.Sprintf("%s=%d", keyspace, position)) }
 }
 
-// WithAutoFloor tells a restore that the cluster has lost writes, so that callers may hold keys that the cluster knows
-// nothing about. kgs always assumes that for the backup of another cluster; with this option it does so for the
-// cluster's own backup too.
+// WithAutoFloor tells a restore that the cluster has lost writes, so it may have issued keys that it no longer knows
+// about. You need this option only to restore the cluster's own backup. For the backup of another cluster, kgs always
+// assumes lost writes.
 //
 // To avoid issuing such keys again, the restore skips ("burns") a wide margin of keys in every key space, and suspends
 // the small key spaces; see KeyspaceChanges.Resume.

@@ -51,10 +51,10 @@ type VisitReport struct {
 	Zone        string    `json:"tz,omitzero"`
 	Bots        int       `json:"bots"` // in the range; Visits includes them unless WithoutBots
 	WithoutBots bool      `json:"without_bots,omitempty"`
-	// Approximate counts the visits that this report may have misplaced, because an older release recorded them only
-	// by day or hour in UTC. Such a visit may be shown in the wrong period, may really lie outside the range from
-	// Since to Before, or may come from a bot although WithoutBots is true. This affects the visits from before
-	// command set 11 (a version of the raft log's format).
+	// Approximate counts the visits that this report may have misplaced. Older releases recorded only the day or hour
+	// of a visit, in UTC. Such a visit may appear in the wrong period, or may really lie outside the range from Since
+	// to Before. It may also come from a bot although WithoutBots is true. Only visits from before the cluster's
+	// upgrade to command set 11 (a version of the raft log's format) are affected.
 	Approximate int          `json:"approximate,omitempty"`
 	Details     VisitDetails `json:"details,omitzero"`
 }
