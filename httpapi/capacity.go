@@ -27,8 +27,8 @@ const maxBytesSending = 128 << 20
 const maxBytesWaiting = 128 << 20
 
 // maxBytesInStreams limits the memory of the open HTTP/2 requests on routes that need no token. It is enough for about
-// 2,500 visits of short links, which a proxy may send at once after the node has stalled. Error responses that clients
-// have not read yet have a separate limit of the same size.
+// 2,500 concurrent visits of short links. A proxy may send that many at once when the node resumes after a stall. A
+// second limit of the same size applies to the error responses that clients have not read yet.
 const maxBytesInStreams = 96 << 20
 
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.
@@ -65,9 +65,9 @@ type capacity struct {
 // newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
 // many such requests may run at once.
 //
-// Most kinds get two slots per core, because one client may use only half of the slots. That client may be a proxy
-// for all users, and must still be able to use every core. A kind gets four slots per core if its requests may wait
-// for the leader while they hold a slot. It gets one slot per core if its requests need much memory.
+// Most kinds get two slots per core. The reason is that one client may use only half of the slots, and a single client,
+// such as a proxy for all users, must still be able to use every core. Requests that may wait for the leader while they
+// hold a slot get four slots per core. Requests that need much memory get one slot per core.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
 	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}

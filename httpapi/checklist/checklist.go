@@ -4,15 +4,17 @@
 // A step disappears when the cluster's state shows that it is done. Steps that leave no trace in the state stay until
 // the admin runs 'kgs keyspace confirm', the last step.
 //
-// After a disaster, kgs suspends small key spaces. To resume one, the admin exports the keys in use to a file, and
-// kgs excludes these keys. The order of the steps matters:
+// After a disaster, kgs no longer knows all keys that it has issued, so small key spaces stop issuing keys: they are
+// suspended. To resume a key space, the admin exports the keys that applications use to a file, and kgs then never
+// issues those keys. The order of the steps matters:
 //
-//   - Programs stop before the export. Otherwise a program could use a prefetched key that the file lacks, and kgs
-//     could issue that key again.
-//   - Missing key spaces are created before any key space resumes. Otherwise a resumed key space of 6 digits could
-//     grow, and issue the keys of a missing key space of 7 digits.
-//   - The key space with the shortest keys resumes first. Suppose that the lost writes made it grow from 6 to 7
-//     digits. Its file then has keys of 7 digits, which a key space of 7 digits must exclude before it issues keys.
+//   - Programs that take keys must stop before the export. Otherwise a program could use a prefetched key that the file
+//     lacks, and kgs could issue that key again.
+//   - Lost key spaces must be created again before any key space resumes. Otherwise a resumed key space of 6 digits
+//     could run out, move on to 7 digits, and repeat the keys of a lost key space of 7 digits.
+//   - The key space with the shortest keys resumes first. Suppose that it had moved on from 6 to 7 digits, and the
+//     disaster erased that. Only its file now shows which keys of 7 digits it issued. Another key space of 7 digits
+//     must not resume until kgs has read that file.
 //   - Each key space resumes right after its own export, because the steps use the same file name for all exports.
 package checklist
 

@@ -97,8 +97,8 @@ func (c *columns) isProperty(column int) bool {
 // URLs, such as {"menu": {"main": URL, "spare": URL}, "jobs": {"main": URL, "spare": URL}}. Each object may be a
 // group of links, so the error asks the user to merge the groups or split the file.
 //
-// But if all objects have a URL under the same name, as "main" in the example, each object is more likely a single
-// link. The error then also suggests the option that makes "main" the target.
+// However, if the same name holds a URL in every object, as "main" does in the example, each object more likely
+// describes a single link. The error then also suggests the option that reads "main" as that link's target URL.
 func severalMapsError(maps []*codeMap) error {
 	var names []string
 	var advice []Advice

@@ -45,9 +45,9 @@ type Options struct {
 	// b.example.
 	DomainAt func(host string) string
 
-	// Restore says that the file lists this cluster's own links, as an export does, and that these links are to be
-	// restored. It needs KeepCodes and DomainAt, and each row must have a key. A column of domains is then used even
-	// without KeepDomains, and Options.Domain applies only to rows that do not show their domain.
+	// Restore says that the file is an export of this cluster's own links, which are to be restored. KeepCodes and
+	// DomainAt must be set too, and each row must have a key. Each link returns to the domain in its row, even without
+	// KeepDomains. Options.Domain applies only to rows that name no domain.
 	Restore bool
 
 	// Map and Ignore tell the reader what columns mean. Map maps the name of a column to one of Fields. Ignore lists
@@ -212,9 +212,9 @@ var errNoCodes = advise(errors.New("no column is known to have short codes"),
 // whose name kgs does not know. The import would then give the links new keys, and their old short URLs would not work.
 // Call CheckCodes before you create a link.
 //
-// CheckCodes suspects that mistake if the rows read so far have no known column of short codes, but do have another
-// column that could hold them. A known column that is merely empty causes no error, because a file that a script
-// writes may have no codes on some days.
+// CheckCodes looks at the rows that were read so far. It fails if they have no known column of short codes, but do have
+// another column that could hold the codes. If the known column exists but is empty, there is no error: a script that
+// writes the file every day may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m
 	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {

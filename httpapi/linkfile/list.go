@@ -112,9 +112,9 @@ var (
 
 // pastedURL removes what was copied along with a URL, such as quotes, brackets and commas.
 //
-// It never removes a final full stop, which may belong to the URL. If the URL contains /wiki/, as in
-// "/wiki/Apple_Inc.", pastedURL accepts the full stop. In any other URL the full stop is an error, so that the user
-// decides.
+// A final full stop is never removed, because it may either belong to the URL or end a sentence. pastedURL returns an
+// error for such a URL, so that the user decides. The exception is a URL that contains /wiki/, as in
+// "/wiki/Apple_Inc.", which is accepted with its full stop.
 func pastedURL(text string) (string, error) {
 	if rest := text[min(len(text), len("https:")):]; strings.Contains(rest, "://") && twoURLs().MatchString(text) {
 		return text, errTwoURLs

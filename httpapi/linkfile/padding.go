@@ -13,14 +13,14 @@ const (
 	notePaddingHost = "a comma or a semicolon directly after the host is removed"
 )
 
-// paddedLayout returns the layout in which releases up to 0.12.0 read a table whose lines end with extra separators
-// (padding). For the header "url,note;;", these releases named the last column "note;;" instead of "note". A row's
-// idempotency key depends on the column names, and must stay the same. Otherwise importing a file again after an
-// upgrade would create a second link for each row.
+// paddedLayout returns a table's layout as releases up to 0.12.0 read it. That layout differs from today's if the lines
+// end with extra separators (padding): for the header "url,note;;", those releases named the last column "note;;"
+// instead of "note". The old names are still needed, because a row's idempotency key is derived from the column names.
+// If the key changed, importing a file again after an upgrade would create a second link for each row.
 //
-// header still has the padding, and bare is the table's layout without it. The result is nil if the two have
-// different columns. It is also nil if the padding hides a column of passwords, which must not enter an idempotency
-// key.
+// header includes the padding, and bare is today's layout, without the padding. The result is nil if the two layouts
+// have different columns. It is also nil if the old layout would not recognize the password column, as with
+// "password;;", because passwords must not enter an idempotency key.
 func (m *mapping) paddedLayout(header *rowfile.Header, bare *layout) *layout {
 	padded := m.layoutOf(header)
 	last := len(bare.names) - 1

@@ -122,12 +122,13 @@ func (d *draft) tellsDomain() bool {
 	return d.tells(fieldDomain, fieldDomain) && !d.hasForeignDefault()
 }
 
-// hasForeignDefault reports whether a restore reads the row from another shortener's export, and the link was in that
-// shortener's default domain. Such a row does not tell which domain the link belongs to in this cluster. There are
-// two signs:
+// hasForeignDefault reports whether the row comes from another shortener's export, and its link was in that shortener's
+// default domain. It matters only for a restore, which cannot tell from such a row which of this cluster's domains the
+// link belongs to. The result is true in two cases:
 //   - The row's domain is the host that all customers of the shortener share, such as bit.ly, and this cluster does
 //     not serve that host.
-//   - The row names no domain, but the host of its short URL is one of this cluster's added domains.
+//   - The row names no domain, but this cluster serves the host of the row's short URL as a domain other than the
+//     default.
 func (d *draft) hasForeignDefault() bool {
 	if !d.m.Restore || d.c.product == generic {
 		return false

@@ -46,8 +46,9 @@ func (r *Rejects) Extension() string {
 	return ".csv"
 }
 
-// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas: =1+1 becomes '=1+1. If
-// marked is true, inertRow leaves a cell alone that already starts with an apostrophe.
+// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas: =1+1 becomes '=1+1. Set
+// marked if the row's cells may have been escaped before. inertRow then does not add a second apostrophe to a cell that
+// starts with one.
 //
 // The escaping is needed even if the cell was harmless text in the original list or workbook, because people open the
 // file of rejected rows in a spreadsheet to correct it.

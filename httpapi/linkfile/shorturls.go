@@ -95,13 +95,14 @@ func (s *codes) isEmpty() bool {
 	return s.key == "" && s.alias == "" && s.code == "" && s.short == "" && len(s.custom) == 0
 }
 
-// isFlagAlias reports whether a word such as "true" or "no" in the column "alias" is a flag rather than an alias. In
-// an export of kgs, that column is a flag that says whether the link's key is an alias. In other files, the column
-// holds the alias itself, which may well be "no".
+// isFlagAlias reports whether a word such as "true" or "no" in the column "alias" is a boolean value rather than the
+// name of a link. The column has two meanings. In an export of kgs, it says whether the link's key is an alias. In
+// other files, it holds the alias itself, and a link may well be named "no".
 //
-// If the row also has a key, the word is a flag. A row without a key may still come from an export whose keys were
-// removed. There, only "true", "false" and a spreadsheet's translations of them are flags. Other words, such as "ja"
-// and "no", are aliases.
+// If the row also has a value in the column "key", the word is a boolean. Otherwise the file may still be an export of
+// kgs from which somebody removed the keys. If its other columns suggest that, "true" and "false" count as booleans,
+// also when a spreadsheet has translated them, as in German "WAHR". Words for yes and no count as aliases, because
+// neither kgs nor a spreadsheet writes a boolean that way.
 func (d *draft) isFlagAlias(word string) bool {
 	c := d.c
 	switch {
@@ -334,8 +335,9 @@ func (d *draft) isOwnCode(value string) bool {
 }
 
 // split returns the host and the short code of a short URL, which may lack its scheme or its host. A single word
-// without a slash is a code, even if it has dots, unless it equals the row's domain. In a short URL such as "team/faq",
-// the returned host may later turn out to be a part of the code; see the type prefix.
+// without a slash is a code, even if it has dots, unless it equals the row's domain. For "team/faq", split returns the
+// host "team", although the whole text may be the code. The caller decides that later, from the other rows; see the
+// type prefix.
 func (s *codes) split(short string) (host, code string) {
 	_, rest, hasScheme := strings.Cut(short, "://")
 	if !hasScheme {

@@ -41,9 +41,9 @@ func NewHandler(routes func() []router.Route, version, prefix string) router.Han
 	}
 }
 
-// document is the hand-written part of the OpenAPI document. The function build adds the rest from the route table and
-// from the error kinds in the package named problem: the role that each operation needs, the error codes that any
-// operation may return, and the responses for these codes.
+// document is the hand-written part of the OpenAPI document. The function build generates the rest: the role that each
+// operation needs, the error codes that any operation may return, and the responses for these codes. It takes these
+// facts from the route table and from package problem.
 //
 //go:embed openapi.yaml
 var document []byte

@@ -64,10 +64,12 @@ func isDamaged(n cluster.NodeStatus) bool { return n.Report != nil && n.Report.D
 
 // damageAdvice tells the admin how to repair a node that is running with a damaged file.
 //
-// The usual repair is to stop the node and let it rejoin, which needs a majority of voters without that node. With only
-// two voters, the other voter is no majority by itself, so the damaged node must leave the cluster while it still runs.
-// Where possible, the backup should come from another node: a backup reads all rows, and a node stops if it reads a
-// damaged row.
+// The usual repair is to stop the node and let it rejoin the cluster. That works only if the other voters still form a
+// majority. In a cluster of two voters they do not, so the damaged node must be removed from the cluster before it is
+// stopped.
+//
+// The advice also asks for a backup, from another node if there is one. A backup reads all rows, and the damaged node
+// would stop as soon as it read a damaged row.
 func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string {
 	var others, healthy int
 	for _, n := range nodes {

@@ -115,8 +115,8 @@ func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkReques
 // has exactly that text as a tag, StoredTag returns the text unchanged. Otherwise it returns the normalized spelling
 // (see tagname.Clean).
 //
-// A filter would match both spellings. But the list of tags shows the two spellings as separate tags, so a rename or a
-// deletion must affect only one spelling.
+// The two spellings can both be in use, because older releases did not normalize tags. A filter matches both. But the
+// list of tags shows them as separate tags, so a rename or a deletion must affect only the tag that the user picked.
 func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	spellings := tagname.Spellings(typed)
 	if len(spellings) == 1 {

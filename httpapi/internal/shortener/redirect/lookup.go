@@ -91,23 +91,21 @@ func (h *Handler) markAge(header http.Header) {
 // missBurst is how long an address takes to earn a full burst of misses.
 const missBurst = 10 * time.Second
 
-// limitMisses refuses a redirect if its address has requested too many keys without a link,
-// because short keys can be guessed. A miss costs one token. A hit costs nothing, so many users
-// can share an address.
+// limitMisses keeps visitors from guessing short keys. It refuses a request if the visitor's IP address has had too
+// many misses, which are requests for keys that have no link. Each address has a token bucket, and each miss takes one
+// token from the bucket. A hit takes none, so many users can share an address.
 //
-// While the address has less than one token, all its redirects are refused before the lookup.
-// If hits were still served, a refusal would mean "no link" just like a 404, and guessing would
-// cost nothing. Refusals cost nothing. As soon as one token is available again, redirects are
-// served until the next miss. So users who share an address with someone who keeps guessing are
-// affected, but only as long as that goes on.
+// While the bucket is empty, the address gets no redirects at all, not even for links that exist. If only misses were
+// refused, a guesser could still tell hits from misses, and the limit would not slow the guesser down. A refused
+// request takes no token, so the bucket refills, and redirects resume once it has one token. Users who share an address
+// with a guesser are therefore affected only while the guessing goes on.
 //
-// Concurrent guesses may all pass the check with the same last token. All of them are answered
-// and charged, so the budget becomes negative and the address has to wait longer. The
-// alternative, charging before the lookup and refunding hits, would refuse hits that happen to
-// run at the same time.
+// A miss is charged after the lookup, so concurrent guesses may all pass this check with one token left. The bucket
+// then goes negative, and the address has to wait longer. Charging before the lookup and refunding hits would avoid
+// that, but could refuse hits that run at the same time.
 //
-// Paths that cannot be a key, such as /wp-login.php, reveal nothing. They are neither charged
-// nor refused. Nor are the icons charged that a phone requests by itself.
+// Paths that cannot be a key, such as /wp-login.php, reveal nothing, so they are neither charged nor refused. Requests
+// that browsers send automatically, such as for a site's icons, are not charged either (see paths.IsSiteFile).
 func (h *Handler) limitMisses(r *http.Request) error {
 	ok, wait := h.missLimits.Peek(limits.ClientAt(h.Site.ClientAddress(r)), time.Now())
 	if ok {

@@ -22,9 +22,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// The password form posts to a route of its own, and that route only ever redirects with 303. Posting to the short link
-// itself would be unsafe. If the link's password had been removed meanwhile, the link might redirect with 307 or 308,
-// and the browser would then post the typed password to the link's target.
+// The password form posts to a separate route, which always redirects with 303, so the browser continues with a GET.
+// Posting to the short link itself could leak the password. Suppose that the link's owner removes the password while a
+// visitor has the form open. The link might then answer the POST with 307 or 308, and the browser would send the same
+// POST, with the typed password, to the link's target.
 
 const maxUnlockBody = 4 << 10 // bytes
 
@@ -126,8 +127,9 @@ func seeOther(c echo.Context, to string) error {
 // relativeURL returns a relative URL that replaces the last segment of the request's path with path, and keeps the
 // request's query.
 //
-// The browser's URL may have more segments than r.URL.Path. For example, paths.WithoutSlash shortens "/abc/)." to
-// "/abc". The result then starts with one "../" for each extra segment.
+// The browser resolves the result against the URL that it sent, which may have more segments than the cleaned
+// r.URL.Path. For example, the browser sent "/abc/).", and paths.WithoutSlash shortened that to "/abc". The result then
+// starts with one "../" for each extra segment.
 func relativeURL(r *http.Request, path string) string {
 	sent, _, _ := strings.Cut(r.RequestURI, "?")
 	last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]

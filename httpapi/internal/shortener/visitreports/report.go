@@ -125,9 +125,9 @@ const maxDetails = 256
 // detailsJSON converts visit counts by name, such as by browser, into a list of the most frequent names. If counts is
 // nil, the list has no entries.
 //
-// The parameter "people" is the total number of visits without bots. The list adds up to that total, because an extra
-// entry, client.OtherNames, holds the visits that the listed names do not cover. The parameter "empty" is the label to
-// show for visits that have no name.
+// The parameter "people" is the total number of visits without bots. Any of these visits that the listed names do not
+// cover go into an extra entry named client.OtherNames, so that the list adds up to the total. The parameter "empty" is
+// the label to show for visits that have no name.
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
 	for i, n := range fsm.MostFirst(counts) {

@@ -25,8 +25,8 @@ const (
 // the store would then queue behind them after each time slice and each system call. With the turnstile, most of the
 // requests wait on a channel instead, and the run queue stays short.
 //
-// The turnstile refuses no request. It needs no deadline either, because a request holds its place in the channel only
-// while it yields to the scheduler once, not while its handler runs.
+// The turnstile refuses no request, and needs no deadline, because the wait is short. A request takes a place in the
+// channel, yields to the scheduler once, and frees the place before its handler runs.
 func Turnstile() Cost {
 	turns := make(chan struct{}, turnsPerThread*cores.Threads())
 

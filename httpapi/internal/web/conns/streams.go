@@ -28,9 +28,9 @@ const (
 //
 // There are two separate limits:
 //
-//   - Requests that a handler serves (see Admit). At this limit, new requests are refused. Closing connections instead
-//     would cut off requests that may have had an effect. A connection is closed only if it has a request older than
-//     servingTime, so that slow clients cannot occupy the memory for ever.
+//   - Requests that a handler serves (see Admit). At this limit, Streams refuses new requests rather than closing
+//     connections, which would cut off requests that may have had an effect. It does close a connection that has a
+//     request older than servingTime, so that slow clients cannot occupy the memory for ever.
 //   - Requests that only get an error, for example for a missing token (see Charge). At this limit, the connections
 //     with the oldest unread errors are closed.
 //

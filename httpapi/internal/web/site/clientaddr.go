@@ -27,8 +27,8 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	return peer
 }
 
-// reportedClients returns the client's address according to each of two headers: legacy comes from X-Forwarded-For,
-// and standard from Forwarded. proxy is the peer of the connection.
+// reportedClients returns the client's address as reported by X-Forwarded-For (the result "legacy") and by Forwarded
+// (the result "standard"). proxy is the peer of the connection.
 //
 // If one header is absent or names only trusted proxies, both results come from the other header. The reason is that in
 // a chain of proxies, the outermost proxy, which sees the real client, may write only one of the two headers.

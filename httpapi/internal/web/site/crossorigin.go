@@ -22,11 +22,12 @@ func (s *Site) IsCrossOrigin(r *http.Request) bool {
 //
 // A request counts as such an attack if all of these hold:
 //
-//   - It comes from a browser. Other clients send no Origin header with changes, and do not call themselves Mozilla.
-//   - It has arrived at a loopback address. Other addresses require either TLS, for which the attacker has no
-//     certificate, or --insecure.
-//   - Its Host has the node's own port. Requests through a proxy on this machine have another port, or an https
-//     origin.
+//   - It comes from a browser. A GET or HEAD is recognized mainly by its User-Agent, and any other request by its
+//     Origin header, which other clients do not send.
+//   - It arrived at a loopback address. On other addresses, the node either uses TLS, for which the attacker has no
+//     certificate, or the admin has accepted the risk with --insecure.
+//   - Its Host header has the node's own port. This exempts requests through a proxy on this machine, which have
+//     another port or an https origin.
 //   - An attacker could own the name in its Host. That rules out IP addresses, local names such as "localhost", and
 //     this service's names (see isOwnHost).
 func (s *Site) isRebound(r *http.Request) bool {

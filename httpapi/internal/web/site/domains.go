@@ -33,9 +33,10 @@ func hostName(authority string) string {
 // servedAt returns the name of the domain that is served at authority (a host and a port), or "" for the default
 // domain.
 //
-// Unlike domainAt, servedAt also returns a deleted domain that once had links. Otherwise the deleted domain's printed
-// short URL b.example/sale would lead to the default domain's link "sale". But if this node's settings now name
-// b.example as one of its own hosts, that host serves the default domain.
+// Unlike domainAt, servedAt also returns a deleted domain that once had links. Suppose that the domain b.example was
+// deleted after b.example/sale was printed. If that host now served the default domain, the printed URL would lead to
+// an unrelated link named "sale". There is one exception: if an admin has since configured b.example as one of this
+// node's own hosts, it does serve the default domain.
 func (s *Site) servedAt(set *fsm.DomainSet, authority string) string {
 	if domain := domainAt(set, authority); domain != "" || set == nil {
 		return domain

@@ -36,17 +36,17 @@ func (h *shownHosts) mayHave(name string) bool {
 	return has || h.isPartial || h.count.Load() >= maxShownHosts
 }
 
-// MayServeDefault reports whether clients may already have short URLs of the default domain with the host name.
-// Adding name as a new domain would break these URLs. ServesDefault knows the hosts that are certainly in use, and
-// MayServeDefault covers the rest.
+// MayServeDefault reports whether the host in the parameter name may already appear in short URLs of the default
+// domain. If so, adding that host as a new domain would break these URLs. Callers use ServesDefault for the hosts that
+// are known to be in use, and MayServeDefault for all other hosts.
 //
-// With a base URL, the result is false, because short URLs use the base URL's host. Without one, each client gets
-// short URLs with whichever host it used to reach a node. Any host may then be in use, so the result is normally
-// true.
+// With a base URL, the result is false, because all short URLs use the base URL's host. Without a base URL, a short URL
+// gets its host from the request's Host header. Any host may then be in use, so the result is normally true.
 //
-// The exception is a cluster that somebody is only trying out: it needs no tokens (guarded is false), it has no
-// trusted proxies, and r arrived over the loopback interface. There, the result is true only if this process has sent
-// a short URL with that host, or if links with unknown hosts existed before the process started.
+// The exception is a trial cluster: it needs no tokens (guarded is false), it has no trusted proxies, and r arrived
+// over the loopback interface. For a trial cluster, the result is true only if this process has sent a short URL with
+// that host, or if its record of such hosts is incomplete, for example because links existed before the process
+// started.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false
