@@ -1,9 +1,12 @@
 package keyspace
 
-// checkDigit returns the index in the alphabet of the check character for body. It uses the Luhn mod N
-// algorithm, where N is the size of the alphabet. Each character stands for its index. Every second index is
-// doubled, starting with the last, and the base-N digits of all results are added up. The check character
-// makes that sum a multiple of N.
+// checkDigit computes the check character for body, and returns that character's index in the alphabet. It uses
+// the Luhn mod N algorithm, where N is the size of the alphabet:
+//
+//  1. Replace each character with its index in the alphabet.
+//  2. Double every second index, starting with the last.
+//  3. Write all the numbers in base N, and add up their digits.
+//  4. Choose the check character whose index raises the sum to a multiple of N.
 //
 // If N is even, the check detects every single wrong character. It also detects every swap of two adjacent
 // characters, unless they are the first and the last character of the alphabet, such as 0 and 9 in an

@@ -148,9 +148,9 @@ func (p *Permutation) encryptKeys(out []byte, from uint64) {
 // are the two halves of the string. This technique is called cycle walking (Black and Rogaway, "Ciphers with
 // Arbitrary Finite Domains").
 //
-// The loop ends because repeated encryption eventually returns to the original plaintext, which has no
-// leading zero. Keys stay unique, because repeated decryption leads from a key back to exactly one such
-// plaintext.
+// The loop always ends: a permutation that is applied repeatedly returns to its starting point, and the original
+// plaintext has no leading zero. Two plaintexts never get the same key, because the walk can be reversed:
+// decrypting the key until the result has no leading zero gives the original plaintext.
 func (p *Permutation) walkPastZeros(a, b uint64) (uint64, uint64) {
 	work := scratchPool.Get().(*scratch)
 	defer scratchPool.Put(work)

@@ -65,9 +65,10 @@ func (f *feistel) roundTable(round int) []uint32 {
 	return table
 }
 
-// spellHalves builds a table that turns half of an encrypted key from a number into characters, so that
-// writing a key takes only two lookups. An entry packs up to four characters, the first in the lowest byte.
-// The table is sized for the right half, and also serves the left half, which is never longer.
+// spellHalves builds a lookup table that speeds up writing keys. FF1 produces each key as two numbers, its left
+// half and its right half. The table maps such a number to its characters, so writing a key takes only two
+// lookups. An entry packs up to four characters, with the first in the lowest byte. One table serves both halves:
+// it is sized for the right half, and the left half is never longer.
 //
 // spellHalves returns nil if keys have a prefix, a check character, or more than eight characters.
 func (p *Permutation) spellHalves() []uint32 {

@@ -10,13 +10,14 @@ const (
 	sizeLimit = 1 << 63   // a form with so many strings is long
 	maxHalf   = 1 << 56   // the values of a half must fit in seven bytes, see newFeistel
 
-	// longSize is the number of keys that kgs can issue from a space with 2^63 strings or more. It is below
-	// 2^53, so JavaScript and Prometheus count the keys exactly, and the sum over a thousand key spaces fits
-	// in an int64.
+	// longSize is the number of keys that kgs can issue from a space with 2^63 strings or more. The value is
+	// below 2^53, so that JavaScript and Prometheus, which use float64, count the keys exactly. The total of a
+	// thousand such key spaces also fits in an int64.
 	//
-	// The value must never change. Suppose that a user names a link with a string that is not among these
-	// keys. kgs does not reserve the string, because it can never issue it. With a larger longSize, kgs could
-	// then issue that string as a key. The same goes for a string that an admin has banned.
+	// The value must never change. Most strings of such a space are not among its longSize keys. If a user names
+	// a link with one of those strings, kgs does not reserve the string, because it would never issue it anyway.
+	// With a larger longSize, kgs could issue that string as a key. The same goes for a string that an admin has
+	// banned.
 	longSize = 9_000_000_000_000_000
 )
 

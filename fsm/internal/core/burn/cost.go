@@ -81,9 +81,10 @@ func (f Floors) Costs(rows []*pb.Keyspace, isDisaster bool) []Cost {
 // Compare returns, for each key space, how many keys a restore or a recovery burns (discards), and how many keys
 // remain.
 //
-// A key space has one row for each key length. before holds the rows of all key spaces before the burn. after
-// holds the same rows with HighWaterMark and Unused updated, plus the rows of any key lengths that the burn adds.
-// suspended names the key spaces that also stop issuing keys (see package disaster).
+// The argument before holds the rows of all key spaces before the burn, with one row for each key length. The
+// argument after holds the same rows with HighWaterMark and Unused updated. If the burn makes a key space grow to
+// longer keys, after has the new row too. suspended names the key spaces that also stop issuing keys (see package
+// disaster).
 func Compare(before, after []*pb.Keyspace, suspended map[string]bool) (costs []Cost) {
 	for _, row := range before {
 		if _, isLast := spacerow.Offset(row, before); isLast {
@@ -128,12 +129,11 @@ func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	return cost
 }
 
-// keysLeft estimates how many keys of one length can still be issued. That is the number of free keys, minus
-// the free keys that an admin has excluded (banned). For example, if 1,000 keys are free and a tenth of all
-// keys are excluded, the result is 900.
+// keysLeft estimates how many keys of one tier can still be issued: the free keys, minus those that an admin has
+// excluded (banned). For example, if 1,000 keys are free and a tenth of all keys are excluded, the result is 900.
 //
-// row describes the keys of that length. rows must include the key space's first row, because only that row
-// stores the counts of excluded keys.
+// row is the tier's row. rows must include the row of the key space's first tier, because only that row stores
+// the counts of excluded keys.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

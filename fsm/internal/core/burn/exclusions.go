@@ -19,11 +19,11 @@ import (
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc
 
-// pass returns the key number that kgs would reach if it started at run.From and issued run.Len() keys. That
-// is normally run.To, but kgs skips the keys that an admin has excluded (banned). For example, if the numbers
-// 100 to 599 are excluded, issuing 100 keys from number 50 ends at 650 instead of 150.
+// pass returns run.To, raised by one for each excluded (banned) key that kgs would skip while it issues run.Len()
+// keys, starting at run.From. For example, if the keys numbered 100 to 599 are excluded, issuing 100 keys from
+// number 50 ends at 650 instead of 150.
 //
-// row describes the keys of one length, and the result may lie beyond the last of them.
+// row is the row of the tier that run belongs to. The result may exceed the number of keys in that tier.
 func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	if x == nil || run.Len() == 0 {
 		return run.To
@@ -41,18 +41,19 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 	return run.To
 }
 
-// aboveExclusions raises limit to make up for the keys that an admin has excluded (banned). After a loss of
-// data, kgs gives up all keys numbered below limit, because they may have been issued. But kgs skips excluded
-// keys when it issues keys, so it may have got further than limit, and could issue those later keys twice.
+// aboveExclusions raises a burn limit to allow for the keys that an admin has excluded (banned). After a loss of
+// data, kgs discards all keys numbered below limit, because they may have been issued. But kgs skips excluded
+// keys when it issues keys, so some of the issued keys may have numbers above limit.
 //
-// The result is an estimate, which assumes that excluded keys are spread evenly. For example, the surviving
-// data ends at key number 1,000 (row.HighWaterMark), and limit is 1,100. If every second key is excluded,
-// issuing those 100 keys takes 200 numbers, so the result is 1,200.
+// The result is an estimate, which assumes that excluded keys are spread evenly. For example, the surviving data
+// ends at key number 1,000 (row.HighWaterMark), and limit is 1,100, to cover 100 issued keys. If every second key
+// is excluded, those 100 keys take 200 numbers, so the result is 1,200.
 //
-// The assumption holds for excluded keys that another system issued. It fails for keys that this key space
-// issued itself, because their numbers are adjacent. Excluded.pass covers that case.
+// The estimate is good if the admin excluded keys that another system issued, because those have random numbers.
+// It is poor if the admin excluded keys that this key space issued, because those have consecutive numbers.
+// Excluded.pass covers that case, by counting the keys one by one.
 //
-// row describes the keys of one length, and the result may lie beyond the last of them.
+// The result may exceed the number of keys in row's tier.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

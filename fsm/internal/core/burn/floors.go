@@ -115,9 +115,10 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 }
 
 // RefuseTooHigh catches a mistyped floor before it does permanent harm. A floor is a key number, given by an
-// admin, below which kgs never issues a key again. RefuseTooHigh returns a refusal if a floor is so high that
-// it would use up a key space by mistake, and otherwise nil. The exact rules depend on version, the version
-// of the log commands that the cluster uses.
+// admin, below which kgs never issues a key again. RefuseTooHigh returns a refusal if a floor is so high that it
+// would use up a key space by mistake, and otherwise nil.
+//
+// version is the cluster's command set (the version of its log commands), on which the exact rules depend.
 func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
 		// refuseTooHighFor adds the aliases in these copies to each floor (see AboveAliases). Older
@@ -140,10 +141,13 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 // more keys to be issued. It returns a refusal if the floor is too high. last is the key space's row with the
 // longest keys.
 //
-// For example, an admin restores a backup in which a key space has 1 million keys and may grow to longer
-// keys. --floor 2000000 is refused: it is meant for all key spaces, and would use up this one. --floor
-// NAME=2000000 is accepted: the admin clearly means this key space, which may have grown and issued longer
-// keys after that backup was made.
+// For example, an admin restores a backup in which the key space "orders" has 1 million keys, and may grow to
+// longer keys:
+//
+//   - The option --floor 2000000 is refused. It applies to all key spaces, and the admin may have overlooked that
+//     it uses up "orders".
+//   - The option --floor orders=2000000 is accepted. The admin clearly means "orders", which may have grown and
+//     issued longer keys after the backup was made.
 func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
 	floor, named := f.Of(last.Name)
 	canGrow := spacerow.RefuseGrowth(last, rows) == nil
@@ -248,16 +252,16 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Limit returns the burn limit of a key space: a restore or a recovery must discard all free keys whose
-// number is below it, because callers may have received them. Limit also returns the safety margin that it
-// used. That is margin, or a much wider one if the admin chose --floor auto.
+// Limit returns the burn limit of a key space. A restore or a recovery must discard all free keys whose number is
+// below that limit, because callers may have received them. The second result is the safety margin that Limit
+// used: normally the argument margin, but a much wider one if the admin chose --floor auto.
 //
-// row is the key space's row with the longest keys, and rows has the rows of all key spaces. From
-// cmdset.CoveredAliases on, both must be up to date (see [WithFloorAliases]). The limit counts the keys of
-// row's length, and may lie beyond the last of them.
+// row is the row of the key space's last tier, which has the longest keys. The limit is a key number in that
+// tier, and may exceed the tier's size. rows has the rows of all key spaces. If version is at least
+// cmdset.CoveredAliases, the caller must first update the alias counts in row and rows (see [WithFloorAliases]).
 //
-// Set leasesJump if leaders may have skipped keys at random (package jump) in log entries that this cluster
-// lacks.
+// Set leasesJump if this cluster lacks log entries in which a leader may have skipped keys at random (package
+// jump).
 func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
 	isAuto := f.IsAuto(row.Name)
 	if isAuto {
@@ -266,12 +270,12 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 
 	// Start with the number of keys that are known to be generated, and add the safety margin.
 	limit := row.HighWaterMark + margin.For(row, version)
-	// Users can choose keys for their links (aliases), and kgs skips those keys when it issues keys. For
-	// example, issuing 1,000 keys with 30 aliases among them uses 1,030 key numbers. So add one to the limit
-	// for each alias that kgs has not reached yet. This cannot use up a key length too early: limit reaches
-	// the end only if the margin alone covers all the free keys that kgs has not reached.
+	// Users can choose keys for their links (aliases), and kgs skips those keys when it issues keys. For example,
+	// issuing 1,000 keys with 30 aliases among them uses 1,030 key numbers. So raise the limit by one for each
+	// alias above the high-water mark. The addition cannot use up the tier by itself: limit reaches the end of
+	// the tier only if the margin is at least the number of free keys above the high-water mark.
 	//
-	// Skip this for OwnMargin, which is only used if the cluster has lost no record of issued keys.
+	// OwnMargin needs no such addition, because it is only used if the cluster has lost no record of issued keys.
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}
@@ -289,12 +293,13 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 		limit = max(limit, floorInRow)
 	}
 
-	// kgs skips banned keys when it issues keys, so it may have got beyond limit. Allow for that in two ways,
-	// and use the higher result:
+	// kgs also skips excluded (banned) keys when it issues keys, so some issued keys may have numbers above
+	// limit. Compute the raised limit in two ways, and use the higher result:
 	//
-	//   - estimate assumes that the banned keys are spread evenly. A dry run (Costs) has shown the admin this
-	//     figure, so never burn less.
-	//   - exact counts the banned keys one by one. It can be higher if many of them lie together below limit.
+	//   - The estimate assumes that the excluded keys are spread evenly. The admin saw this figure in the dry run
+	//     (Costs), so never burn less.
+	//   - The exact limit counts the excluded keys one by one. It can be higher than the estimate if many of
+	//     those keys lie together below limit.
 	estimate := aboveExclusions(limit, row, rows)
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin
@@ -314,9 +319,10 @@ func (f Floors) FloorLimit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Exclu
 // IsSet reports whether the admin gave any floor.
 func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 0 }
 
-// CountFrom helps an admin to choose a floor, the key number below which kgs never issues a key again. The floor is
-// the result plus the number of keys that lost writes may have issued. For example, if CountFrom returns 50,000 and
-// up to 2,000 keys were lost, the floor is 52,000. last is the key space's row with the longest keys.
+// CountFrom returns the base from which an admin computes a floor, the key number below which kgs never issues a
+// key again. The admin adds the number of keys that the lost writes may have issued. For example, if CountFrom
+// returns 50,000 and the lost writes issued at most 2,000 keys, the floor is 52,000. last is the key space's row
+// with the longest keys.
 //
 // The result is the sum of three counts:
 //
@@ -324,8 +330,8 @@ func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 
 //   - the longer keys that are due to be discarded when the key space grows (NextBurned);
 //   - the excluded (banned) keys that kgs has yet to skip.
 //
-// kgs also skips keys that users chose for links, and keys at a change of leader. The result leaves those
-// out, because kgs adds them to the floor by itself.
+// The result does not include the keys that users chose for links, or the keys that a new leader skips at random.
+// kgs adds those to the admin's floor automatically.
 func CountFrom(last *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	inShorterTiers, _ := spacerow.Offset(last, rows)
 	position := inShorterTiers + last.HighWaterMark + last.NextBurned

@@ -10,21 +10,28 @@
 //   - the number of keys known to be generated, plus a safety [Margin];
 //   - the floor: the admin's own estimate of how many keys were issued, if the admin gives one ([Floors]).
 //
-// For example, with 20 million generated keys and a margin of 10 million, the limit is 30 million. A floor of
-// 50 million raises the limit to at least 50 million. If the limit exceeds the number of keys of the current
-// length, the burn continues among the keys of the next length, even if the key space gets those only later.
+// For example, with 20 million generated keys and a margin of 10 million, the limit is 30 million. A floor of 50
+// million raises the limit to at least 50 million.
 //
-// As an example of the margin after lost writes, take a key space of a million keys that has issued 200,000. A
+// A key space can grow to longer keys, and the keys of one length are called a tier. If the limit exceeds the
+// size of the last tier, the rest is burned in the next tier, as soon as the key space adds that tier.
+//
+// # Example
+//
+// A key space of a million keys has issued 200,000. Then the cluster is recovered from one surviving node. The
 // recovery burns:
 //
 //   - 100,000 keys, a tenth of the key space, which the lost nodes may have issued without the survivor's
-//     knowledge. If the key space has a blocklist, this becomes 111,111, because up to a tenth of the keys
-//     were skipped.
-//   - 50,000 keys, because a lost leader may have jumped over 5 % of the key space.
-//   - Up to 60,000 keys that the survivor knows as generated but unused: 10,000 that were ready for the next
-//     lease, and 50,000 that earlier leaders had jumped over.
+//     knowledge. If the key space has a blocklist, this number is 111,111, because the lost nodes also skipped
+//     the keys with a blocked word, which are up to a tenth of all keys.
+//   - 50,000 keys, because a new leader skips up to 5 % of the key space at random (package jump), and one of the
+//     lost nodes may have done so.
+//   - Up to 60,000 keys that the survivor lists as generated but unused: 10,000 that were ready to be issued
+//     next, and 50,000 that earlier leaders had skipped.
 //
-// So 590,000 to 650,000 of the 800,000 remaining keys are left.
+// So of the 800,000 keys that were not issued, 590,000 to 650,000 are left.
+//
+// # Skipped keys
 //
 // Invariant: the limit also covers the keys that kgs skipped while it issued keys. For example, if kgs issued
 // 1,000 keys and skipped 30 along the way, a limit of 1,000 would be 30 too low. So the limit is raised for
@@ -35,20 +42,25 @@
 //   - keys that contain a blocked word ([Margin.For]);
 //   - keys that a new leader skipped at random ([AboveJumps]).
 //
-// The admin must include all other skipped keys in the floor, because kgs cannot know how many there were.
-// Examples are the keys that a leader had reserved but not issued when it crashed, the keys that an earlier
-// recovery burned, and the short keys that were left over when the key space grew to longer keys. Two more
-// kinds matter only if the limit lies among longer keys: excluded keys of a shorter length, and longer keys
-// that the losing side of a split brain has reported (package reported).
-//
 // Tests: TestP1_BurnsCoverAdjacentExclusions and TestP1_MarginsCoverBlockedWords in package fsm.
 //
-// A small key space also stops issuing keys until an admin has listed the keys in use. It therefore needs less of
-// a margin, and package disaster may lower its limit.
+// kgs cannot know how many other keys were skipped, so the admin must include them in the floor. Examples are:
 //
-// This package only computes the limit. Packages restore and
-// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys. A restore may leave some keys below
-// the limit unused, if it knows that nobody ever had them.
+//   - keys that a leader had reserved but not issued when it crashed;
+//   - keys that an earlier recovery burned;
+//   - short keys that were left over when the key space grew to longer keys.
+//
+// If the limit lies in a later tier, the admin must also include the excluded keys of the shorter tiers, and any
+// of the longer keys that the losing side of a split brain has reported (package reported).
+//
+// # Other packages
+//
+// After a loss of writes, a small key space also stops issuing keys until an admin has listed the keys in use.
+// Such a key space needs less of a margin, so package disaster may lower its limit.
+//
+// Package burn only computes the limit. Packages restore and
+// [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys. A restore may leave some keys below the
+// limit unused, if it knows that nobody ever had them.
 package burn
 
 import (
@@ -117,9 +129,8 @@ func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 // AdoptedMargin returns how many extra keys a restore or a recovery discards, in case they were issued
 // without this cluster's knowledge: by another cluster, or in log entries that were lost.
 //
-// The margin is 10 million keys, but at most a hundredth of all keys of the current length. That cap is a
-// tenth instead if mayGrow is set, which means that the restore or recovery may switch a key space to longer
-// keys.
+// The margin is 10 million keys, but at most a hundredth of the tier. Set mayGrow if the restore or recovery is
+// allowed to grow a key space to longer keys. The margin can then be up to a tenth of the tier.
 func AdoptedMargin(mayGrow bool) Margin {
 	if mayGrow {
 		return GrowingMargin()
@@ -127,12 +138,12 @@ func AdoptedMargin(mayGrow bool) Margin {
 	return Margin{positions: AdoptedKeys, share: smallShare}
 }
 
-// GrowingMargin returns how many extra keys to discard after a loss of log entries, in case those entries
-// issued them. It is for clusters whose key spaces can grow to longer keys. The margin is 10 million keys,
-// but at most a tenth of all keys of the current length.
+// GrowingMargin returns how many extra keys to discard after a loss of log entries, in case those entries issued
+// them. The margin is 10 million keys, but at most a tenth of the tier. It applies in clusters whose key spaces
+// can grow to longer keys.
 //
-// In a small key space, the leader generates only a hundredth of all keys at a time. So a tenth is enough
-// even if the lost entries generated keys several times, and also served the largest possible request.
+// A tenth is enough for a small tier, because the leader generates only a hundredth of such a tier at a time. The
+// margin thus covers several of those steps, plus the largest possible request for keys.
 func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
@@ -198,8 +209,8 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 // a refusal if it cannot grow. row is the key space's row with the longest keys, and all has the rows of all
 // key spaces. The caller must set the id and the creation time of the new row.
 //
-// The new row may skip its first keys, because log entries that were lost may have issued them already.
-// row.NextBurned says how many to skip, not counting the keys that an admin has excluded (banned).
+// Lost log entries may already have issued the first keys of the new tier. If so, row.NextBurned says how many,
+// and the new row skips that number of keys, plus any excluded (banned) keys among them.
 func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -221,8 +232,8 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 // BeginAt makes a newly created row skip its first keys, because they may have been issued before, for
 // example in log entries that were lost. With limit = 500, the keys numbered 0 to 499 are never issued.
 //
-// A row covers the keys of one length. If there are fewer such keys than must be skipped, BeginAt records the
-// excess, so that the key space also skips the first keys of the next length when it grows.
+// limit may exceed the number of keys in the row's tier. BeginAt then records the excess, so that the key space
+// also skips the first keys of the next tier when it grows.
 func BeginAt(row *pb.Keyspace, limit uint64) {
 	if limit > 0 {
 		SpillOver(row, limit, GrowingMargin())
@@ -231,14 +242,14 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 	}
 }
 
-// SpillOver records how many keys of the next longer length must never be issued. After a loss of log
-// entries, kgs burns (marks as used) all keys numbered below limit, because they may have been issued. If
-// limit reaches the end of the current key length, keys of the next length may have been issued too. The key
-// space does not have those keys yet, so SpillOver stores their count in row.NextBurned, to be burned when it
-// grows.
+// SpillOver handles a burn limit that reaches the end of a key space's last tier, which row describes. After a
+// loss of log entries, kgs burns (marks as used) all keys numbered below limit, because they may have been
+// issued. If limit is less than the tier's size, SpillOver does nothing.
 //
-// For example, if the current length has 1 million keys and limit is 3.5 million, NextBurned becomes at least
-// 2.5 million.
+// Otherwise, the lost entries may also have added the next tier, and issued its first keys. That tier does not
+// exist here yet. So SpillOver stores in row.NextBurned how many of its keys to burn when the key space grows.
+// The count normally rises by margin, and is at least the part of limit that did not fit. For example, if the
+// last tier has 1 million keys and limit is 3.5 million, NextBurned becomes at least 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {

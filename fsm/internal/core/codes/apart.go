@@ -19,19 +19,19 @@ import (
 // of them, it refuses further redemptions in that key space until an admin accepts the loss. If the node
 // merely issued keys, redemptions continue.
 //
-// Known limit: a suspension is not passed on if the cluster has split three ways. For example, n3 redeems a
-// code and then rejoins n2. n2 lacks that redemption, so it suspends the key space. If n2 now rejoins n1, it
-// reports only its own redemptions. n1 learns of neither n3's redemption nor the suspension, and the code
-// works again. So an admin must repeat the lost redemptions at n2 before n2 rejoins n1.
+// Known limit: this refusal, called a suspension, can get lost if the cluster has split three ways. For example,
+// n1, n2 and n3 each run on their own. n3 redeems a code, and then joins n2. n2 lacks that redemption, so it
+// suspends the key space. If n2 now joins n1, n2 reports only its own redemptions. n1 learns of neither n3's
+// redemption nor the suspension, and the code works again. So an admin must repeat the lost redemptions at n2
+// before n2 joins n1.
 
 const (
-	// maxReportedRedemptions limits how many redemptions a node reports after a split brain, so that the
-	// cluster can check whether it missed any. The node reports only its newest redemptions, which is
-	// normally enough.
+	// maxReportedRedemptions limits how many redemptions a node reports after a split brain. The cluster uses the
+	// report to check whether it missed any redemption.
 	//
-	// Suppose that the node has more redemptions than it reports. If the cluster has one of the reported
-	// redemptions, that one happened before the split, so the cluster has all older ones too. If the cluster
-	// has none of them, it assumes that it also missed older ones.
+	// A node with more redemptions reports only the newest ones, which is normally enough. If the cluster knows
+	// one of the reported redemptions, that redemption happened before the split, so the cluster knows all older
+	// ones too. If the cluster knows none of the reported redemptions, it assumes that it also missed older ones.
 	//
 	// Known limit: the node finds the newest redemptions by their timestamps. If a leader's clock ran ahead
 	// while 10,000 codes were redeemed, those redemptions look newer than later ones, which the report may

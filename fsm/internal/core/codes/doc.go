@@ -14,9 +14,9 @@
 // range counts as issued, unless it contains a blocked word. A code gets a row of its own only when a caller
 // redeems it, undoes a redemption or revokes it. The type ledger reads and writes all rows.
 //
-// Marking a key as used or forbidden does not in itself affect a voucher code. A restore may mark a code's
-// number as used for good, but that neither issues the code nor invalidates it. And if an admin puts an issued
-// code on the list of forbidden keys, the code is revoked only if the admin asks for that too.
+// The tables of used and excluded keys do not decide whether a code is valid. For example, a restore may mark a
+// code's number as used for good, but that neither issues the code nor invalidates it. And if an admin excludes
+// (bans) a key that was already issued as a code, the code stays valid, unless the admin also asks to revoke it.
 //
 // A key space can grow to longer codes, and new codes always have the longest length so far. The codes of one
 // length are called a tier, and each tier has an id. In this package, a variable named space identifies a

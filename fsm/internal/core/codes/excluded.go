@@ -13,10 +13,12 @@ import (
 // Unrevoked finds the issued, unrevoked voucher codes among the keys that an admin wants to exclude (ban). It
 // returns their indexes in op.Keys, so that the exclusion can leave those codes valid, or revoke them on request.
 //
-// It returns nil for a key space without voucher codes, and in two cases in which the answer is not needed:
+// It returns nil for a key space without voucher codes. It also returns nil in two cases in which the exclusion
+// does not need the answer:
 //
-//   - The cluster is not yet upgraded to cmdset.SparedCodes, and so treats codes like any other key.
-//   - op.InUse is set: the admin is listing the keys in use, and such an exclusion skips all issued codes anyway.
+//   - The cluster is not yet upgraded to cmdset.SparedCodes. The exclusion then treats codes like any other key.
+//   - op.InUse is set, which means that the admin is listing the keys in use. The exclusion then skips all issued
+//     codes anyway.
 func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) || op.InUse {

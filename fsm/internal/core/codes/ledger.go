@@ -154,9 +154,9 @@ func (l *ledger) batch(space uint32, id uint64) *pb.Take {
 	return batch
 }
 
-// runBefore helps to find the request that issued a voucher code. The codes of each length are numbered, and
-// each request stores the ranges of numbers (runs) that it issued. runBefore returns the last run that starts
-// at or before this code's number, or an empty run if there is none.
+// runBefore returns the last run that starts at or before the code's number, or an empty run if there is none. A
+// run is a range of code numbers that one batch has issued, so the run tells the caller which batch a code
+// belongs to.
 //
 // The caller must check that the run contains the code. For example, with the runs [0,100) and [500,600),
 // runBefore returns [0,100) for number 50, but also for number 300, which was never issued as a code.
@@ -254,9 +254,9 @@ func (c *issuedCode) isRevoked() bool { return c.use.Revoked || c.batch.RevokedA
 
 // code returns the voucher code with this id, or nil if no request has issued it.
 //
-// The caller must first rule out codes that contain a blocked word, as locate does. A request skips such
-// codes, but stores only the ranges of code numbers that it went through. So this method would mistake a
-// skipped code for an issued one.
+// The caller must first rule out codes that contain a blocked word, as the function locate does. Such codes are
+// never issued, but the stored ranges of issued numbers include them. For example, if a request went through the
+// numbers 0 to 99 and skipped 50, it stored 0 to 99, and this method would report code 50 as issued.
 func (l *ledger) code(id codeID) *issuedCode {
 	run, isCached := l.runs.find(id)
 	if !isCached {

@@ -12,14 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file lists voucher codes, which kgs issues in batches. Each code is computed from a number, and kgs
-// stores only the ranges of numbers that each batch used. So List walks these ranges in ascending order, and
-// computes the codes again. It leaves out codes that contain a blocked word, because they were never issued.
-// Keys that an admin had already banned when the batch was issued lie in none of the ranges. A code is thus
-// listed if and only if Verify finds it.
+// This file lists voucher codes, which kgs issues in batches. Each code is computed from a number, and kgs stores
+// only the ranges of numbers that each batch used. So List walks these ranges in ascending order, and computes
+// the codes again.
 //
-// A batch's codes are normally listed in the order in which they were issued. But before cluster version
-// cmdset.OrderedCodes, a batch could issue the numbers 990 to 999 and then 0 to 9. Its list starts at 0.
+// A code is listed if and only if Verify finds it. The ranges include codes with a blocked word, which were never
+// issued, so List leaves those out. Keys that an admin had banned before the batch was issued need no such check,
+// because the ranges do not include them.
+//
+// Ascending order is normally also the order in which a batch issued its codes. The exception is a batch from
+// before cmdset.OrderedCodes, which could issue the numbers 990 to 999 and then 0 to 9. List shows 0 to 9 first.
 //
 // To list one batch, List scans past the ranges of all other batches, which takes milliseconds per page. There
 // is no index from a batch to its ranges, because older releases wrote none.

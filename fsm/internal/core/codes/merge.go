@@ -100,9 +100,9 @@ const maxLoadedRows = 10_000
 // Finish merges the backup's voucher codes into the restored state. It reads the rows that the restore has
 // set aside under temporary keys ([PendingKey]), and drops any row whose key space is not in spaces.
 //
-// If logLost is set, or if the backup had a change that the cluster lacked, Finish assumes that log entries
-// were lost. Those entries may have redeemed codes, which could now be spent twice. Finish therefore makes
-// all those key spaces refuse redemptions until an admin resumes them.
+// If logLost is set, or if the backup had a change that the cluster lacked, Finish assumes that log entries were
+// lost. Those entries may have redeemed codes, which could now be spent twice. Finish then suspends every key
+// space in spaces, so that it refuses redemptions until an admin resumes it.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]

@@ -11,10 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// These constants are the kinds of rows in the table of voucher codes. The kind is the first byte of a row's
-// key. The comment on each kind shows the rest of the key (sizes in bytes), and then the value. A "tier" is
-// the id of one code length within a key space, and a "position" is a code's number. A "key space" is stored
-// as the id of its first tier.
+// These constants are the kinds of rows in the table of voucher codes. A row's database key starts with the kind.
+// The comment beside each kind lists the other parts of the database key, with sizes in bytes, and then the row's
+// value. Three parts need an explanation:
+//
+//   - "tier" is the id of a tier, which is the set of a key space's codes that are equally long.
+//   - "key space" is the id of the key space's first tier.
+//   - "position" is the code's number within its tier.
 //
 // Do not reorder the kinds. A restore merges a backup's rows in key order, and it must know which batch
 // issued a code (batchRows, runRows) before it can merge the rows about that code's use.

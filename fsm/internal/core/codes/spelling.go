@@ -18,8 +18,8 @@ var dropSeparators = strings.NewReplacer("-", "", "_", "")
 // corrected text is still malformed, Respell returns that text and false, so that an error message can name
 // the remaining mistake.
 //
-// Respell does not look at which codes are issued. If it picked the issued one among several readings of a
-// text, a guesser could test several codes with one request.
+// Respell does not look at which codes are issued. If it tried several corrections and picked the one that is an
+// issued code, an attacker could test several guesses with one request.
 //
 // The state machine must not call Respell while it applies a command. Respell uses Unicode tables, which
 // differ between builds, so the nodes could get different results.

@@ -106,10 +106,10 @@ func (t *Table) Take(op *pb.TakeCodes, idempotencyKey string) *pb.Result {
 		return result
 	}
 
-	// BehindGap means that a damaged log is being replayed, and that an unreadable earlier entry was skipped.
-	// If that entry took codes, those codes now look unused, and this command may just have taken them. For
-	// example, a spent single-use code could end up in this batch, which allows 500 uses per code, and be valid
-	// again. So do not record the batch, which leaves its codes invalid.
+	// BehindGap means that a damaged log is being replayed, and that an unreadable earlier entry was skipped. If
+	// the skipped entry issued codes, those codes now look unused, so this command may just have received the
+	// same codes. Recording the batch would give them this batch's settings. For example, a spent single-use code
+	// could get 500 new uses. So do not record the batch. Its codes then stay invalid.
 	if t.tx.BehindGap {
 		return result
 	}
@@ -143,12 +143,13 @@ func (t *Table) nextBatchID(space uint32) uint64 {
 	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
-// lease reserves op.Count keys as voucher codes, and returns their numbers as two lists of ranges. For
-// example, it reserves the numbers 0 to 99, and key 50 contains a blocked word:
+// lease reserves op.Count keys as voucher codes. It returns their numbers twice, as two lists of ranges that
+// differ in how they treat codes with a blocked word. Suppose that lease reserves the numbers 0 to 99, and that
+// code 50 contains a blocked word:
 //
-//   - result.Grants has 0 to 49 and 51 to 99. The client's codes are computed from this list. (Before
-//     cmdset.Exclusions, the list includes key 50.)
-//   - spans has 0 to 99. This list is stored, because it needs fewer ranges.
+//   - result.Grants has the codes for the client: 0 to 49, and 51 to 99. (Before cmdset.Exclusions, this list
+//     includes code 50.)
+//   - spans has 0 to 99. The batch stores this list, because it has fewer ranges.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Tier) (result *pb.Result, spans []keyspace.Run) {
 	leaseOmitsBlocked := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
@@ -362,10 +363,12 @@ func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
 
-		// The surviving node's last log entries may never have been committed. For example, its entry 50
-		// redeems a single-use code for Alice, but the lost nodes never got that entry, and let Bob spend the
-		// code. If Alice retries, she must not be told that she succeeded. So record the range of these
-		// doubtful entries. Retries of their redemptions are refused until the admin resumes the key space.
+		// The surviving node's last log entries may never have been committed. For example, the survivor's entry
+		// 50 redeems a single-use code for Alice. But the other nodes never received that entry, and let Bob
+		// redeem the code before they were lost. If Alice now retries, she must not be told that she succeeded.
+		//
+		// So record the range of entries that may be uncommitted. A retry of a redemption in that range is
+		// refused until the admin resumes the key space.
 		row := t.ledger.spaceToChange(space)
 		// If an earlier recovery recorded a range, keep it: the key space has redeemed nothing since.
 		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {

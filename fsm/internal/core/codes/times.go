@@ -49,10 +49,12 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 	return &pb.Result{Count: batch.Counts.GetIssued(), NotBefore: notBefore, ExpiresAt: expiresAt}
 }
 
-// expiry returns the time at which a batch of codes expires, or 0 for never. That time is ttl milliseconds
-// from now if ttl is set, and otherwise expiresAt. expiry returns a refusal if the time has passed, or if it
-// is not after notBefore, when the codes become valid. The refusal has the error code LINK_TIMES, which links
-// and voucher codes share.
+// expiry returns the time at which a batch of codes expires, or 0 for never. That time is ttl milliseconds from
+// now if ttl is set, and otherwise expiresAt.
+//
+// expiry returns a refusal if the codes would never be valid, because that time has passed or is not later than
+// their start, notBefore. The refusal has the error code LINK_TIMES, which is used for both links and voucher
+// codes.
 func (t *Table) expiry(notBefore, expiresAt, ttl int64) (int64, *pb.Result) {
 	if expiresAt == 0 && ttl == 0 {
 		return 0, nil

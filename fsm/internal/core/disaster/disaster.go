@@ -1,32 +1,35 @@
 // Package disaster decides which key spaces stop issuing keys after the cluster has lost writes.
 //
-// A disaster is an event after which callers may hold keys that the cluster knows nothing about. There are three
+// A disaster is an event after which callers may hold keys that the cluster knows nothing about. There are four
 // kinds:
 //
-//   - a recovery, in which the cluster continues from one surviving node, or a rollback of all disks that an
-//     admin declares (package downtime);
+//   - a recovery, in which the cluster continues from one surviving node;
+//   - a rollback of all disks, once an admin has declared it (package downtime);
 //   - a repair of a damaged log that loses entries;
-//   - a restore in which the backup comes from a different log than the cluster's, or for which the admin gives a
-//     floor (a key number below which kgs never issues a key again).
+//   - a restore of a backup that comes from a different log than the cluster's, or a restore for which the admin
+//     gives a floor (a key number below which kgs never issues a key again).
 //
 // Copying a data directory, rejoining a node, and an ordinary restore of the cluster's own backup are not
 // disasters.
 //
 // After a disaster, every key space discards (burns) the keys that the lost writes may have issued. Package burn
-// computes this safety margin, and assumes that the lost writes used under a billion keys, and under a tenth of
-// the key space. For a small key space, one with under ten billion keys, the margin is not safe enough. A single
-// print run of vouchers can use a tenth of the keys. And two restores of the same backup burn the same margin, so
-// both then issue the same few keys.
+// computes this safety margin. It assumes that the lost writes used under a billion keys, and under a tenth of
+// the key space.
 //
-// No margin solves that. But a shop with such keys normally has a table of them. So kgs suspends a small key
-// space: it issues no keys until an admin has excluded (banned) the list of keys in use, and has resumed the key
-// space.
+// The margin is not safe enough for a small key space, one with under ten billion keys. There, a single print run
+// of vouchers can use a tenth of the keys. And if the same backup is restored twice, both restores burn the same
+// margin, and then issue keys from the same small remainder.
+//
+// A wider margin cannot solve that. But the users of a small key space, such as a shop with order numbers,
+// normally have their own list of the keys in use. So kgs suspends a small key space: it issues no keys until an
+// admin has excluded (banned) the keys on that list, and has resumed the key space.
 //
 // # Invariants
 //
-//  1. A suspended key space leases no keys, and gives none to a new link or a batch of voucher codes. The
-//     leader's buffers are empty when a suspension begins: a recovery runs on a stopped node, a restore or a declared
-//     rollback pauses the leader, and a new key space has no buffer yet.
+//  1. A suspended key space leases (reserves) no keys, and gives none to a new link or a batch of voucher codes.
+//     Nor does the leader still have keys in memory when a suspension begins: a recovery runs on a stopped node,
+//     a restore or a declared rollback pauses the leader and empties its buffers, and a new key space has no
+//     buffer yet.
 //  2. Each disaster starts a new suspension for every small key space, whether the key space comes from the
 //     cluster or from the backup.
 //  3. A suspension ends only if the admin began to send the list of keys after the disaster. Each suspension has
@@ -36,19 +39,28 @@
 //  4. The lost writes may have created a key space of which no record survives, and an admin may create it again.
 //     So after a disaster, every new small key space starts suspended, until an admin confirms that no key space
 //     is missing. That confirmation does not end any suspension.
-//  5. A key in the admin's list is never issued: it is excluded, or it is used and can never become unused. That
-//     includes longer keys, because the lost writes may have grown the key space. A new key space that has these
-//     longer keys inherits their exclusions.
+//  5. A key in the admin's list is never issued. Either the key is excluded, or it is already used and can never
+//     become unused. The list may contain keys that are longer than the key space's current ones, because the
+//     lost writes may have grown the key space. Those keys are excluded too, also from any new key space that
+//     contains them.
 //  6. In a suspended key space, the margin only guards against keys that the admin's list misses. So kgs
 //     limits the margin to half of the remaining keys ([Cap]). It burns more only if the admin gives a higher
 //     floor.
-//  7. Records from before a disaster cannot give a caller access to somebody else's keys, although the
-//     admin's list does not say who holds a key. In a small key space, a retried request does not get the
-//     stored keys of its first attempt (package dedup). And an old receipt, the signed proof that a caller
-//     was given keys, cannot give back keys that now belong to somebody else. For that, a recovery replaces
-//     the signing secret (package receipts), and even two recoveries from the same state get different
-//     secrets. A restore keeps the secret, but skips the lease ids that old receipts may name
-//     ([SkippedLeases]).
+//  7. After a disaster, a caller cannot get or give back keys that now belong to somebody else. The next section
+//     says how kgs prevents that.
+//
+// # Retries and receipts from before a disaster
+//
+// The admin's list does not say who holds a key. So kgs cannot trust two kinds of records from before a disaster:
+//
+//   - A retried request normally gets the stored keys of its first attempt (package dedup). In a small key space,
+//     a request from before the disaster no longer gets them.
+//   - A receipt, the signed proof that a caller was given keys, normally lets the caller give the keys back. But
+//     the keys of an old receipt may now belong to somebody else. So a recovery replaces the signing secret
+//     (package receipts), and even two recoveries from the same state get different secrets. A restore keeps the
+//     secret, but skips the lease ids that old receipts may name ([SkippedLeases]).
+//
+// # Clocks and older releases
 //
 // Nothing here depends on a clock being right. Each recovery or restore command has a flag that says whether it
 // is a disaster. Older releases never set that flag, so replaying their logs suspends nothing.
@@ -93,12 +105,13 @@ func ID(tx *txn.Txn) uint64 { return max(uint64(tx.Time)<<20^tx.Index, 1) }
 // SkippedLeases returns how many lease ids a restore must skip if the cluster has lost writes. A lease is a
 // reservation of keys. A caller gives keys back with a signed receipt, which names the keys and their lease.
 //
-// For example, Ann gets keys from lease 8. Then all disks are rolled back to lease 7, and an admin restores a
-// backup. A restore keeps the signing secret, so Ann's receipt still verifies. If the next lease got the id 8
-// again, Ann could give back keys that now belong to Bob.
+// For example, Ann gets keys from lease 8. Then all disks are rolled back to a time when lease 7 was the latest,
+// and an admin restores a backup. If the next lease got the id 8 again, it could give Ann's keys to Bob. Ann's
+// receipt would match that lease, and would still verify, because a restore keeps the signing secret. So Ann
+// could give back Bob's keys.
 //
-// The number is pseudorandom, and depends on the time of the current log entry. A fixed number would not do,
-// because the lost writes may have begun with a restore that skipped the same ids.
+// The number is pseudorandom, and depends on the time of the current log entry. A fixed number would not do: if
+// the lost writes began with a restore too, both restores would continue with the same lease id.
 func SkippedLeases(tx *txn.Txn) uint64 {
 	return ID(tx) * 0x9e3779b97f4a7c15 >> 33 // Fibonacci hashing to 31 bits
 }
@@ -110,15 +123,15 @@ func KeysToKeep(last *pb.Keyspace) uint64 {
 	return min(free, (free+last.Buffered+1)/2)
 }
 
-// Cap keeps a restore or a recovery from discarding too many keys of a suspended key space. Keys are numbered,
-// and the free keys below limit are about to be discarded. Cap lowers limit so that keep keys stay free. But it
-// never goes below floorLimit, the limit that the admin asked for, which is 0 if there is none. last is the key
-// space's row with the longest keys.
+// Cap keeps a restore or a recovery from discarding too many keys of a suspended key space. The free keys with
+// numbers below limit are about to be discarded. Cap lowers limit so that enough keys stay free; the argument
+// keep says how many. But the result is never below floorLimit, the limit that the admin asked for (0 if none).
+// last is the key space's row with the longest keys.
 //
-// The keys that stay free are normally those that kgs has not generated yet, from last.HighWaterMark on. If there
-// are too few of them, some generated but unused keys must stay free too, and keptUnused says how many. For
-// example, 990,000 of a million keys are generated, and 40,000 of those are unused. To keep 25,000 keys, Cap
-// returns the limit 990,000, which spares 10,000 keys, and keptUnused = 15,000.
+// Cap prefers to keep the keys that kgs has not generated yet, which start at last.HighWaterMark. If there are
+// too few of those, the caller must also keep some keys that are generated but unused, and keptUnused says how
+// many. For example, 990,000 of a million keys are generated, and keep is 25,000. Cap returns the limit 990,000,
+// which keeps the 10,000 ungenerated keys, and keptUnused = 15,000.
 func Cap(last *pb.Keyspace, keep, limit, floorLimit uint64) (capped, keptUnused uint64) {
 	if keep == 0 {
 		return limit, 0

@@ -9,48 +9,57 @@
 //
 // # The rule
 //
-// Log entries carry the leader's time, called the stamp. Each leader has a limit, the longest downtime that
-// it accepts without asking (--max-downtime). A new leader's first stamped entry has that limit, and the time
-// at which the leader's process started (pb.NewLeader). The entry begins a pause if all of this is true:
+// Log entries carry the leader's time, called the stamp. Each leader also has a limit: the longest downtime that
+// it accepts without asking the admin (--max-downtime). A new leader puts its limit, and the start time of its
+// process, into its first stamped entry (pb.NewLeader). That entry begins a pause if all of these are true:
 //
-//   - The previous stamp is older than both the new leader's limit and the previous leader's limit. A leader
-//     whose limit is [Never] begins no pause.
-//   - The leader's process started after the previous stamp.
+//   - The time since the previous stamp exceeds both the new leader's limit and the previous leader's limit. A
+//     leader whose limit is [Never] begins no pause.
+//   - The new leader's process started after the previous stamp.
 //   - The cluster has a small key space, or one with vouchers.
 //
 // # Why a rollback is noticed
 //
-// Suppose that the snapshots are from 02:00, and are started at 14:00.
+// Suppose that the disk snapshots were taken at 02:00, and that the nodes are started from them at 14:00.
 //
-//  1. The last stamp in the snapshots is from 02:00 or earlier, and every process starts at 14:00. So the
-//     rule holds for whichever node leads. (The rule does not use the replicated clock, because that clock
-//     stays ahead once a leader with a wrong time has moved it.)
-//  2. Only an entry with a stamp leases keys or redeems a code, and a new leader's buffers are empty. An entry with
-//     the time 0 only gives keys back, and changes nothing here. So nothing is issued before the first stamped entry.
-//  3. That entry begins the pause before its commands run, and in the same step as it replaces the stamp. If the
-//     entry is committed, every later leader has the pause. If it is lost, the stamp is still that of 02:00, and the
-//     next leader's first entry decides again. No crash or election leaves a new stamp without the pause.
+//  1. The last stamp in the snapshots is from 02:00 or earlier, and every process starts at 14:00. So the rule
+//     holds for whichever node leads. (The rule uses stamps instead of the replicated clock, because one leader
+//     with a wrong time can leave that clock far in the future.)
+//  2. Nothing is issued before the new leader's first stamped entry. The leader starts with no keys in memory,
+//     and every entry that leases keys or redeems a code has a stamp. An entry without a stamp (time 0) only
+//     gives keys back, and neither begins a pause nor changes the last stamp.
+//  3. The first stamped entry begins the pause before its commands run, and stores its stamp in the same atomic
+//     write. If the entry is committed, every later leader sees the pause. If the entry is lost, the last stamp
+//     is still from 02:00, and the next leader's first entry applies the rule again. So no crash or election can
+//     store a new stamp without the pause.
 //  4. During the pause, a small key space leases no keys and gives none to links or vouchers, and no code is
-//     redeemed. A retry still gets its stored answer, which is older than the snapshot, and so is correct
-//     with or without a rollback.
+//     redeemed. A retry still gets its stored answer. That is safe even after a rollback, because the answer was
+//     stored before the snapshot was taken.
 //  5. Only ResumeCluster, a recovery, or a restore that is a disaster ends the pause. A second downtime does not,
 //     nor does a leader with another limit.
 //
-// The pause burns nothing, and its refusals are not stored. So after a power cut, the resume loses nothing, and a
-// retry with the same idempotency key succeeds.
+// The pause discards no keys, and kgs does not store its refusals as answers for retries. So after a mere power
+// cut, nothing is lost: once the admin resumes, a retry with the same idempotency key succeeds.
 //
 // # Why an ordinary day does not ask
 //
-// An idle leader writes an empty entry whenever a tenth of its limit has passed ([KeepAliveAfter]). So the
-// last stamp is recent at a failover or a rolling restart. That holds even if the restart lowers the setting,
-// because the previous leader's limit still counts. During a network partition, the last stamp does grow old.
-// But the processes started before that stamp, so no pause begins.
+// An idle leader writes an empty entry whenever a tenth of its limit has passed ([KeepAliveAfter]). So the last
+// stamp is recent at a failover or a rolling restart. Even a restart that lowers --max-downtime begins no pause,
+// because the rule also uses the previous leader's higher limit.
+//
+// During a network partition, the last stamp does grow old. But the processes started before that stamp, so no
+// pause begins.
 //
 // # What goes unnoticed
 //
-// The rule misses a snapshot that is younger than the limit, that includes the memory of the processes, or that is
-// from before command set 21 or the first small key space. It also misses a clock that is put back with the disks.
-// Large key spaces are not paused, and rely on the new leader's jump (package jump).
+// The rule misses a rollback in these cases:
+//
+//   - The snapshot is younger than the limit.
+//   - The snapshot includes the memory of the processes, so they do not start anew.
+//   - The snapshot was taken before the cluster used command set 21, or before it had a small key space.
+//   - The clocks are rolled back together with the disks.
+//
+// Large key spaces are never paused. They rely on the new leader's random skip (package jump).
 //
 // Tests: the file downtime_test.go in package fsm and in test/cluster/recovery, and test/sim/mistakes.
 package downtime

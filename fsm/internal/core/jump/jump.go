@@ -16,8 +16,9 @@
 //
 // # The chance of a repeat
 //
-// A term is the time from one election to the next. This is the chance that one term after a rollback repeats a
-// key of one term that the rollback erased, as TestRateOfRepeatedKeys in test/sim/rollbacks measures it:
+// A term is the time from one election to the next. Suppose that a rollback erases one term, and that one new
+// term follows. The table shows the chance that the new term repeats a key of the erased term, for three sizes of
+// key space. TestRateOfRepeatedKeys in test/sim/rollbacks measures these figures.
 //
 //	keys per term  in "default"   in 100 million keys  in 34 million keys
 //	1,000          under 0.001 %  0.04 %               0.13 %
@@ -28,9 +29,11 @@
 // For several terms, multiply the chance by the number of erased terms and by the number of new terms. For
 // example, two erased terms and three new terms make the chance six times as high.
 //
-// Jumps help less if the key space is nearly full, if over 40,000 aliases have the form of a generated key, or if
-// the unused keys are widely scattered. After a handover, the new leader normally jumps only in the key spaces
-// that the previous leader did not use.
+// Jumps help less if the key space is nearly full, or if its unused keys are widely scattered. They also help
+// less if users have chosen over 40,000 of its keys as names for links (aliases), because jumps are then shorter.
+//
+// After a planned handover of the leadership, the new leader normally continues where the previous leader
+// stopped. It then jumps only in the key spaces that the previous leader did not use.
 package jump
 
 import "math"
@@ -47,18 +50,17 @@ const (
 	maxAliases = 2048
 )
 
-// Range returns an upper limit for the number of free keys that new leaders leave behind when they skip ahead. size
-// is the number of keys in the key space. For example, Range is 50,000 if size is a million. Each new leader skips
-// a random distance, but always lands within the lowest Range free keys (the [Ring]). So the limit holds for any
-// number of elections.
+// Range returns the size of the [Ring]: the number of free keys among which a new leader picks its random
+// starting point. size is the number of keys in the key space. For example, if size is a million, Range is
+// 50,000, and every new leader starts at one of the 50,000 free keys with the lowest numbers.
 //
-// When log entries are lost, the cluster must discard every key that they may have issued. If the leaders
-// that wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
+// When log entries are lost, the cluster must discard every key that they may have issued. If the leaders that
+// wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
 //
-// Adding Range once is enough, however often those leaders skipped. For example, the surviving log has
-// reached key number 200,000 of a million. Suppose that the lost leaders never had more than 1,000 additional
-// keys in use at a time. Each skip landed within the lowest 50,000 free keys, so they got at most 50,000 +
-// 1,000 free keys beyond number 200,000.
+// Adding Range once is enough, however many elections were lost, because the skips do not add up. For example,
+// suppose that the lost leaders never had more than 1,000 additional keys in use at a time. Each leader started
+// among the lowest 50,000 keys that were free at that moment. So none got past the lowest 51,000 keys that the
+// surviving log shows as free.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 // step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a
@@ -105,12 +107,12 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 }
 
 // Above raises an admin's floor, the key number below which no more keys may be issued, to allow for the keys
-// that new leaders skip at random. The admin chooses the floor by counting issued keys. But after a skip,
-// those keys have higher numbers than their count suggests, and could be issued again.
+// that new leaders skip at random. The admin chooses the floor by counting issued keys. But if a leader skipped
+// 40,000 keys, the first 300,000 issued keys can reach number 340,000, so a floor of 300,000 is too low.
 //
-// So Above adds the most that leaders can have skipped. That is normally Range(size), where size is the
-// number of keys of the current length. For example, if size is a million, a floor of 300,000 becomes
-// 350,000. radix is the number of characters in the alphabet.
+// So Above adds the most that leaders can have skipped, which is normally Range(size). For example, if size is a
+// million, a floor of 300,000 becomes 350,000. size is the number of keys of the current length, and radix is the
+// number of characters in the alphabet.
 func Above(floor, size, radix uint64) uint64 {
 	// A floor above size lies among longer keys, where leaders can skip further. Find how many keys that
 	// length has. Stop once the step has reached maxStep, because all longer keys have the same Range.

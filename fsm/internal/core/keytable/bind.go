@@ -18,9 +18,12 @@ import (
 
 // Assign returns the key under which the caller must create a new link, or a refusal.
 //
-// If the user chose the link's name (an alias), Assign reserves that name, so that kgs never issues it as a
-// key. Otherwise the command brings a key that kgs issued. Assign then checks that a leader really reserved
-// that key, and that the key never had a link. For a link that an admin restores, see reclaim.
+// There are three cases:
+//
+//   - The user chose the link's name (an alias). Assign reserves that name, so that kgs never issues it as a key.
+//   - The command contains a key that kgs issued. Assign checks that a leader really reserved that key, and that
+//     the key never had a link.
+//   - An admin restores a link under its old key. See reclaim.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	switch {
 	case op.Alias == "":
@@ -36,10 +39,10 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// If the alias is a key of a case-insensitive key space, write a marker row for it. Other domains need
-	// the marker to share the name. For example, a.example gets a link "SALE24", and b.example later asks for
-	// the same name. canShareAlias allows that only if it finds the first link, and it finds links outside
-	// the default domain only by their markers.
+	// If the alias is a key of a case-insensitive key space, write a marker row that says "this key has a link".
+	// Without the marker, no other domain could use the same name. For example, a.example gets a link "SALE24",
+	// and b.example later asks for that name too. canShareAlias allows the second link only if it finds the first
+	// one, and outside the default domain, it finds links only by their markers.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -166,11 +169,11 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 // issuingLease returns the row of the lease (a leader's reservation of keys) that contains the key with number
 // pos. ok is false if no client can have received that key, which means that the caller has guessed it.
 //
-// Reserved keys wait in the leader's buffer until they are handed out. Before it proposes the link, the
-// leader refuses a key that is still in the buffer. But that check misses keys that were reserved and had not
-// reached the buffer yet, so issuingLease rejects those. bufferedTo is the log index of the last lease that
-// had reached the buffer. For example, if entries 50 and 60 reserve keys and bufferedTo is 50, issuingLease
-// rejects the keys of entry 60.
+// Reserved keys wait in the leader's buffer until they are handed out. So the leader checks its buffer before it
+// proposes a link, and refuses a key that is still there. But that check misses a key whose lease was in flight,
+// and had not reached the buffer yet. issuingLease rejects such keys with the help of bufferedTo, the log index
+// of the last lease that was in the buffer at the time of the check. For example, if entries 50 and 60 reserve
+// keys and bufferedTo is 50, issuingLease rejects the keys of entry 60.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease *pb.Used, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
@@ -240,13 +243,17 @@ func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.
 	return receipts.NamesLastHolder(receipt, receipts.Find(state.EarlierReceiptSecrets, secret), pos, lease.Lease)
 }
 
-// provesBurned reports whether a caller may create a link under the key numbered pos, although a restore or a
-// recovery has burned the key (marked it as used for good). The caller may do so if op's receipt, its signed list
-// of keys, shows that it was given the key before the cluster lost writes. That harms nobody else, because kgs
-// never issues a burned key again.
+// provesBurned reports whether a caller may create a link under the burned key numbered pos.
 //
-// The receipt must not be older than the key's last known lease (reservation), or the key may have gone to
-// somebody else. row.Lease has the id of that lease if a restore burned a leased key, and is otherwise 0.
+// After a loss of writes, kgs burns all keys that may have been issued. A caller who really received one of them
+// should still be able to use it. So provesBurned accepts the key if the caller's receipt (op.Receipt) proves
+// that the caller received the key before the loss. That harms nobody else, because kgs never issues a burned key
+// again.
+//
+// But the caller may have given the key back, and a later lease (reservation) may have given it to somebody else.
+// So provesBurned rejects a receipt that is older than the key's last known lease (see
+// [receipts.NamesLastHolder]). If a restore burned the key while it was leased, the key's row still has the id of
+// that lease. Otherwise the id is 0.
 func (t *Tables) provesBurned(op *pb.CreateLink, tier *tier, pos uint64) bool {
 	state := t.tx.State
 	row := tier.holderAt(pos)
@@ -289,9 +296,9 @@ func (tr *tier) hasKeyAt(pos uint64, key string) bool {
 	return pos < tr.perm.Size() && string(tr.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// recordLink notes in memory that key now has a link. The note is required, because later checks for an
-// existing link trust it instead of reading the store (see isBound). recordLink writes nothing to the store.
-// tier is the group of equally long keys that key belongs to, and pos is the key's number in that group.
+// recordLink notes in memory that key now has a link. It writes nothing to the store. Every new link needs this
+// note, because isBound trusts the notes instead of reading the store. pos is the key's position in the given
+// tier.
 //
 // A key normally belongs to only one key space. But the key spaces that a cluster starts with may overlap,
 // because [Tables.Init] does not check them. So recordLink also notes the link in the other key spaces that

@@ -273,11 +273,13 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 // ProtectIfNew turns on WritersNeedReceipt for the default key space of a new cluster. With that setting, a
 // caller with the role write needs a key's receipt to create a link under the key.
 //
-// Other key spaces get the setting when they are created. The default key space cannot, because every cluster
-// starts with the first command set (version of the log commands), which lacks the setting. So ProtectIfNew
-// runs a moment later, when the cluster switches from the first command set straight to
-// cmdset.WritersReceipts or a later one. It does nothing if the cluster has already reserved keys, because
-// such a cluster is not new.
+// Other key spaces get the setting when they are created. The default key space cannot, because it is created
+// together with the cluster, which starts at version 1 of the log commands. That version lacks the setting. A new
+// cluster switches from version 1 straight to cmdset.WritersReceipts or later, and ProtectIfNew runs at that
+// switch.
+//
+// An old cluster can make the same switch when it is upgraded. So ProtectIfNew does nothing if the cluster has
+// ever reserved keys.
 func (t *Tables) ProtectIfNew() {
 	if tiers := t.byName[spacerow.Default]; tiers != nil && t.tx.State.NextLease <= 1 {
 		lastOf(tiers).row.WritersNeedReceipt = true

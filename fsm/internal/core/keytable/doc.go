@@ -63,12 +63,15 @@
 //
 // # Seals
 //
-// Restoring another cluster's backup changes which key each position stands for. That is safe only if no key
-// was issued yet. Leaders up to 0.13.0 filled their buffer before anybody asked for keys, so they sealed
-// these leases: they promised to hand out none of the keys until they had broken the seal with another log
-// entry (Release with Unseal). A tier with only sealed leases is known to have issued no key. Today's leaders
-// seal nothing, because they lease nothing before a new cluster's first request. The state machine still
-// applies the seals in older logs.
+// Restoring another cluster's backup changes which key each position stands for. That is safe only if no key was
+// issued yet, so the state machine has to know whether a lease has led to an issued key.
+//
+// Leaders up to 0.13.0 leased keys for their buffer before anybody asked for keys. They marked such a lease as
+// sealed, which is a promise to hand out none of its keys before another log entry has broken the seal (Release
+// with Unseal). So a tier with only sealed leases has issued no key.
+//
+// Today's leaders seal nothing, because they lease nothing before a new cluster's first request. The state
+// machine still applies the seals in older logs.
 //
 // # Types and tables
 //

@@ -72,9 +72,9 @@ func (tr *tier) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 // nextUnused returns the next range of key numbers that a lease can take. That is normally the first range in
 // the table unused_keys at or above the number row.Cursor. ok is false if no free key is left.
 //
-// The table is filled in portions, so it may have no such range yet. nextUnused then adds a portion, whose size
-// depends on how many keys the lease is still missing. If there is nothing left to add, nextUnused searches
-// again from number 0.
+// kgs adds keys to unused_keys only as needed, so the table may have no such range yet. nextUnused then generates
+// more keys; the argument missing says how many the lease still needs. If all keys are generated already,
+// nextUnused searches again from number 0.
 func (tr *tier) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	// A batch with an error finds no rows, so the loop must not go on after one.
 	for tr.tx.Err() == nil {

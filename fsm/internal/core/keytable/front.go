@@ -19,8 +19,8 @@ import (
 // reserve keys for hundreds of requests. Taking those keys from the front avoids rewriting the table
 // unused_keys for each request.
 //
-// The front is not an optional cache: all replicas must have the same front. It affects the order of writes
-// to the store, and the replicas compare a hash of those writes.
+// Unlike an ordinary cache, the front must be the same on all replicas. It affects the order of the writes to the
+// store, and the replicas compare a hash of those writes to detect divergence.
 type front struct {
 	tier   *tier  // nil if there is no front
 	cursor uint64 // the cursor of tier when the front was opened

@@ -18,16 +18,16 @@ import (
 //
 // So after a gap, commands work differently:
 //
-//   - A lease only marks keys as used, so that the final recovery discards enough keys. It does so even if
-//     the key space no longer issues keys (is retired), and it first generates any keys that are missing. No
-//     caller gets these keys: the recovery deletes the answer that is stored for retries, and no batch of
-//     voucher codes is recorded.
+//   - A lease marks keys as used, so that the final recovery discards enough keys, but no caller gets these keys.
+//     The recovery deletes the answer that is stored for retries, and no batch of voucher codes is recorded.
+//   - A lease first generates any keys that are missing. It also succeeds in a key space that is retired, and so
+//     normally issues no keys.
 //   - A command that creates a link or gives keys back names its keys. It is applied even if those keys now
 //     belong to a lease with a different id.
 //
-// A repair could not make up for an unreadable entry that created a key space, or that forbade all keys below
-// some number (a floor). So the state machine starts to flush its state to disk right after such an entry.
-// Once that flush is complete, a repair does not need the entry.
+// Two kinds of entries must never be skipped, because a repair cannot make up for them: an entry that creates a
+// key space, and an entry that forbids all keys below some number (a floor). So the state machine starts to flush
+// its state to disk right after such an entry. Once that flush is complete, a repair does not need the entry.
 //
 // Test: TestP1_EntriesBehindAGap in package fsm.
 

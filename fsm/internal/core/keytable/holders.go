@@ -114,13 +114,14 @@ func (r *holderReader) rowAt(tierID uint32, pos uint64) (_ *pb.Used, err error) 
 	return r.row, err
 }
 
-// mayHideLease reports whether restoring a backup may have erased the record that a key was leased (reserved
-// for a caller). A missing record normally means that the caller gave the key back, but after such a restore
-// it proves nothing. row is the key's current row of used_keys, or nil. leasedAt is the lease's log index.
+// mayHideLease helps WasReturned with a key that is no longer recorded under its lease (reservation). Normally
+// that means that the caller gave the key back. But restoring a backup can erase the record too. mayHideLease
+// reports whether a restore may have done so. row is the key's current row of used_keys, or nil, and leasedAt is
+// the log index of the lease.
 //
-// When in doubt, mayHideLease reports true. The worst result is that a caller retries its request, and
-// receives a key that it had given back. That causes no duplicate, because mayHideLease reports true only for
-// burned keys, which kgs never gives to another caller.
+// When in doubt, mayHideLease reports true. At worst, a caller then retries its request, and receives a key that
+// it had given back. That causes no duplicate, because mayHideLease reports true only for burned keys, which kgs
+// never gives to another caller.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false
@@ -130,14 +131,18 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	// The key is burned, and held_keys has no lease for it. A restore may have erased the lease. Every
-	// restore that does so adds an element to state.Recoveries, so check whether that list has an element
-	// that is newer than the lease.
+	// The key is burned, and the table held_keys, where a restore saves leases, has no lease for it. There are
+	// two explanations:
 	//
-	// But the list also has the recoveries from a surviving node, which burn only keys that are not leased.
-	// If such a recovery burned this key, the caller really gave the key back. A row that a recovery burned
-	// has exactly that recovery's log index. A row that a restore burned normally has an earlier index than
-	// the restore.
+	//   - A restore erased the lease. Such a restore is recorded in state.Recoveries, so this case requires a
+	//     record there that is newer than the lease.
+	//   - The caller gave the key back, and a recovery from a surviving node burned the key afterwards. (A
+	//     recovery never burns a key that is still leased.)
+	//
+	// state.Recoveries records both restores and recoveries, so tell them apart by the log index in the burned
+	// row. A recovery writes its own index there, whereas a restore's rows normally have an earlier index than
+	// the restore. If such a row does have the restore's index, the key counts as given back, and the caller's
+	// retry is refused.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

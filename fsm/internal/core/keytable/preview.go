@@ -10,9 +10,10 @@ import (
 // The caller passes the cluster's state and the rows of all existing key spaces. Preview writes nothing, so
 // any goroutine may call it.
 //
-// After a recovery or with a floor, a new key space skips its first keys, and the returned row counts those
-// as used. That count can be too low, because Preview reads no tables. Create also marks keys as used if they
-// are already names of links, or if the other side of a split brain may have issued them.
+// A new key space skips its first keys if the cluster has lost log entries, or if the admin asks for that with a
+// floor. The returned row counts the skipped keys as used. But Create may mark more keys as used, which Preview
+// cannot see because it reads no tables: keys that are already names of links, and keys that the other side of a
+// split brain may have issued.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

@@ -20,9 +20,10 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof checks the signature of a receipt, and returns nil if the receipt is invalid. A receipt is a list
-// of issued keys that the cluster has signed with its current secret or an earlier one. A client presents it
-// to show that it may create links under those keys. The parameter owner is that client's name.
+// OpenProof verifies the receipt in signed, and returns nil if the receipt is invalid. A receipt is a signed list
+// of issued keys, which a client presents to create links under those keys. owner is that client's name. The
+// signature may be from the cluster's current secret, or from one of the earlier secrets that it used before a
+// loss of writes.
 //
 // Normally any client may present a receipt, even one that was issued to somebody else. The exception is a
 // receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.

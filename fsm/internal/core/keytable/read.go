@@ -113,13 +113,12 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles helps to decide whether a key space can grow, that is, move on to keys that are one character
-// longer. Growth is normally refused if one of the longer keys could also be a key of another key space.
-// Obstacles returns the rows of the key spaces with which that could happen. last is the growing key space's
-// row with the longest keys.
+// Obstacles returns the rows of the key spaces that may keep a key space from growing to keys that are one
+// character longer. A key space is an obstacle if one of the longer keys could also be one of its own keys. last
+// is the growing key space's row with the longest keys.
 //
-// The caller must still check each row, because some key spaces (Standalone) may share keys with others. The
-// result is cached, so the caller must not modify it.
+// Not every such overlap forbids growth, because a Standalone key space may share keys with others. So the caller
+// must still check each row. The result is cached, so the caller must not modify it.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -137,15 +136,15 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link that is not deleted, in any domain. tierID identifies the key's key
-// space and length. The argument used is the key's row in the table used_keys, or nil.
+// HasLink reports whether a key has a link that is not deleted, in any domain. tierID is the id of the key's tier
+// (its key space and length). The argument used is the key's row in the table used_keys, or nil.
 //
-// Two lookups are normally enough, because a key that kgs issued has at most one link. Either that link is in
-// the default domain, or an extra row, stored for the key, says which domain has the link. HasLink has to try
-// all domains in only two cases:
+// A key that kgs issued has at most one link. Either that link is in the default domain, or the key has a marker
+// row that names the link's domain (see putDomainRow). So HasLink normally looks in just those two domains. It
+// has to try all domains in only two cases:
 //
 //   - The key may be a name that users chose (an alias), which any number of domains can have.
-//   - The extra row is in an older format, which does not name the domain.
+//   - The marker row is in an older format, which does not name the domain.
 func HasLink(rows schema.Reader, tierID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	domainRow := &pb.Link{}
 	tier := &pb.Keyspace{}

@@ -15,8 +15,7 @@ import (
 // reclaim lets an admin restore a link under its old key, op.Alias. It returns the key, or a refusal. It
 // accepts three kinds of keys:
 //
-//   - A key that any user could choose as the name of a link in this domain. reclaim reserves it in the same
-//     way.
+//   - A key that is still available as an alias in this domain. reclaim reserves it like any other alias.
 //   - The key of a deleted link in the same domain.
 //   - A key that kgs may have issued but can never issue again, such as a key that was leased before the
 //     cluster lost log entries (see IsSpent).
@@ -73,9 +72,9 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 // holderAt returns the record that says what the key numbered pos is used for, or nil if there is none. That is
 // normally the key's row in the table used_keys.
 //
-// Restoring a backup marks leased keys as used for good, which makes them look as if nobody held them. But a
-// caller may still hold such a key, and create a link under it. So if the restore saved the key's earlier row,
-// holderAt returns that row instead (once the cluster is upgraded to cmdset.GuardedHeldKeys).
+// Restoring a backup burns leased keys, so that used_keys no longer shows their lease. But a caller may still
+// hold such a key, and create a link under it. So the restore may save the lease's row in the table held_keys. If
+// there is such a row, holderAt returns it instead, provided that the cluster uses cmdset.GuardedHeldKeys.
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {

@@ -70,10 +70,10 @@ func (s *Spaces) BeganSmall(name string) bool {
 // staysUsed reports whether the key numbered pos is marked as used, and can never become unused again. If an
 // admin lists such a key as being in use, Exclude need not write a row to excluded_keys for it.
 //
-// staysUsed returns false for a key that was burned only as a safety margin, by a recovery or at the start of
-// a new tier. Such a key stays used too, but it still needs the row. If this cluster later loses a split
-// brain, it tells the winner about its excluded keys, but not about those margins. Without the row, the
-// winner could issue the key.
+// There is one exception: staysUsed returns false for a key that was burned only as a safety margin, by a
+// recovery or at the start of a new tier. Such a key stays used in this cluster, but it still needs the row in
+// case of a split brain. The losing side of a split brain reports its excluded keys to the winning side, but not
+// its margins. So without the row, the winning side could issue the key.
 func (tr *tier) staysUsed(pos uint64) bool {
 	// Only aliases are used above the high-water mark, and findExclusion handles those.
 	if pos >= tr.row.HighWaterMark {

@@ -81,8 +81,11 @@ func (tr *tier) isAllGenerated() bool { return tr.row.HighWaterMark == tr.perm.S
 func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 
 // expect asserts that the key tables are consistent. If ok is false, it stops the state machine, because
-// continuing could issue a key twice. run and found go into the error message, for example: positions 10 to
-// 19 of "default" are unused, and used too.
+// continuing could issue a key twice.
+//
+// The other two arguments are for the error message, which has the form "positions 10 to 19 of NAME are FOUND".
+// The argument run gives the positions, and the argument found says what is wrong with them, such as "skipped
+// before".
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

@@ -139,9 +139,9 @@ func (b *boundKeys) watch(added watchedRun) {
 		return
 	}
 
-	// Make room for the new bitmap. Each kind of lease may fill at most half of the slots, so that a burst of
-	// one kind cannot evict all other bitmaps. All leases for single requests (direct leases) count as one
-	// kind. The leases that refill the leader's buffer count as one kind per tier.
+	// Make room for the new bitmap. The bitmaps are divided into groups, and each group may fill at most half of
+	// the slots, so that a burst of similar leases cannot evict all other bitmaps. All direct leases (those for a
+	// single request) form one group. The leases that refill the leader's buffer form one group for each tier.
 	var sameKind, oldestOfKind int
 	for i, other := range slices.Backward(b.watched) {
 		if other.direct == added.direct && (added.direct || other.tier == added.tier) {
@@ -182,9 +182,9 @@ func (b *boundKeys) markPosition(tier *tier, pos uint64) {
 // watchedRun is a range of consecutively numbered keys, with a bitmap that says which of them have or had a
 // link.
 //
-// A clear bit proves that an issued key never had a link. The bitmap starts when the leader first reserves
-// the range, before anybody has received these keys, and every later link sets its key's bit. That stays true
-// if the keys are given back and reserved again.
+// If the bit of an issued key is 0, that key never had a link. This holds because the bitmap is created when the
+// leader first reserves the range, before anybody has received the keys, and every later link sets its key's bit.
+// The bitmap stays correct if the keys are given back and reserved again.
 type watchedRun struct {
 	tier   *tier
 	direct bool // whether the lease was direct

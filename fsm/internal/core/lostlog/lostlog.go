@@ -52,14 +52,14 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 	state.Recoveries = append(state.Recoveries, recovery)
 }
 
-// RecordOther is [Record] for a restore that merges a backup into this cluster, normally a backup of another
-// cluster. That cluster may have issued keys after the backup, in log entries that are missing here. So
-// RecordOther counts one loss of log entries more than the backup lists. The count matters because new key
-// spaces skip more keys for each loss.
+// RecordOther is like [Record], for a restore that merges a backup into this cluster. The backup normally comes
+// from another cluster, which may have gone on to issue keys after the backup. Those later log entries are
+// missing here, so they count as one more loss, in addition to the losses that the backup lists. The count
+// matters because new key spaces skip more keys for each loss.
 //
-// Unlike Record, RecordOther does not count the same loss again when several backups of one cluster are
-// merged. For example, a backup that lists 2 losses raises this cluster's count to 3, unless it is higher
-// already. A second such backup leaves the count unchanged.
+// Unlike Record, RecordOther does not raise the count again for a second backup of the same cluster. For example,
+// a backup that lists 2 losses raises this cluster's count to 3, unless the count is higher already. A second
+// such backup leaves the count unchanged.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -107,10 +107,10 @@ func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
 	}
 	if own != nil {
 		until = min(until, own.LastIndex)
-		// The backup's last entry may differ from this cluster's entry at the same index. For example, the
-		// backup ends with entry 50 of term 3. The cluster was recovered from n3, which had missed term 3 and
-		// still had an uncommitted entry 50 of term 2 (own.LastTerm). The two logs then share at most the
-		// entries up to 49.
+		// Two logs can have different entries at the same index. For example, the backup ends with entry 50,
+		// written in term 3. The cluster was later recovered from n3, which had missed term 3, and whose log
+		// ended with an uncommitted entry 50 from term 2 (own.LastTerm). Both logs reach index 50, but they share
+		// at most the entries up to 49.
 		if backup.Term > own.LastTerm {
 			until = min(until, backup.Index-1)
 		}

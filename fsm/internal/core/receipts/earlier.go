@@ -139,16 +139,19 @@ func openFirstHalf(linkSecret, signed []byte) (Receipt, error) {
 	return decode(signed[start:])
 }
 
-// NamesLastHolder decides whether a receipt from before a loss of log entries still lets its holder create a link
-// under the key numbered pos. It returns false if the state shows that the key may have gone to somebody else. It
-// cannot tell whether the holder gave the key back in the lost entries.
+// NamesLastHolder reports whether the holder of receipt r may still create a link under the key numbered pos,
+// although the cluster has lost log entries since it signed r. The answer is false if the surviving state shows
+// that the key may have gone to somebody else. If the holder gave the key back in the lost entries,
+// NamesLastHolder cannot notice that.
 //
-// signer is the earlier secret that signed the receipt. knownLease is the id of the lease (reservation) that
-// had the key when the key was burned (marked as used for good). It is 0 if no lease had the key then.
+// signer has the secret that signed r. knownLease is the id of the lease (reservation) that had the key when a
+// restore or a recovery burned the key (marked it as used for good). It is 0 if the key was in no lease then.
 //
-// For example, the surviving log ends with lease 7, and knownLease is 0. A receipt for lease 9 is accepted,
-// because that lease was in the lost entries. A receipt for lease 5 is not, because the surviving log
-// includes lease 5, and shows that this lease no longer had the key.
+// For example, the surviving log ends with lease 7, and knownLease is 0:
+//
+//   - A receipt for lease 9 is accepted. That lease was in the lost entries, so the state cannot know of it.
+//   - A receipt for lease 5 is rejected. The surviving log includes lease 5, but the key was no longer in that
+//     lease, so the holder must have given the key back.
 func NamesLastHolder(r Receipt, signer *pb.EarlierSecret, pos, knownLease uint64) bool {
 	lease, listed := LeaseOf(r, pos)
 	switch {

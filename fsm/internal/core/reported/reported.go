@@ -2,11 +2,14 @@
 // brain, two groups of nodes both act as the cluster, until one group stops. That group reports its keys, so
 // that the surviving group does not issue them again.
 //
-// For example, an admin recovers n3 by mistake while the other nodes still run. The recovery makes n3 skip a
-// safety margin of keys, and n3 then issues 1,000 keys. When n3 stops, it reports the keys that it reserved
-// since the two groups split. The surviving group marks those keys as used for good. It can still issue the
-// keys in n3's margin, and the free keys with lower numbers. As an exception, if both groups were started by
-// a recovery, the losing group reports its margin too.
+// For example, an admin runs a recovery on n3 by mistake, while the other nodes still run. n3 now acts as a
+// cluster of its own. It skips a safety margin of keys, as after every recovery, and then issues 1,000 keys. When
+// n3 stops, it reports the keys that it has reserved since the split, and the surviving group marks those keys as
+// used for good.
+//
+// n3 does not report its margin, or the free keys below the margin, so the surviving group can still issue those.
+// The exception is a split in which both groups were started by a recovery. The losing group then reports its
+// margin too.
 //
 // The reported keys are stored in the table foreign_keys, as ranges of positions (a position is a key's
 // number). There is one row for each key space and key length. This package only computes the rows. Package

@@ -10,9 +10,10 @@
 //
 // # Adding a setting of a key space
 //
-// For examples, run git grep -iE 'no.?leading.?zero' (a setting that never changes) or git grep -i retired (a
-// setting that can change). Once step 1 is done, make test fails if any of steps 3 to 5 is missing. For a boolean
-// setting, the tests also notice if the API or a client drops the setting (steps 7 and 8).
+// To see all places that an existing setting touches, run "git grep -iE 'no.?leading.?zero'" (a setting that
+// never changes) or "git grep -i retired" (a setting that can change). Once step 1 is done, "make test" fails if
+// any of steps 3 to 5 is missing. For a boolean setting, the tests also notice if the API or a client drops the
+// setting (steps 7 and 8).
 //
 //  1. Define it: Keyspace in fsm/pb/rows.proto, then make proto.
 //  2. Name the command set that introduces it: fsm/cmdset, and a case in Needs for each command that holds a key
