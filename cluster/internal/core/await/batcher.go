@@ -126,9 +126,9 @@ func (b *Batcher[T]) run(ctx context.Context) {
 // awaitSlot waits until another batch may be sent. Normally that is when fewer than Limits.InFlight batches
 // are unanswered. ok is false if ctx ends first.
 //
-// Between distant nodes, answers take long to arrive. So if Limits.Gap sets an interval, awaitSlot may also
-// stop waiting once that much time has passed since the previous batch was sent. It then returns mayOverlap =
-// true, and the batch goes out in addition to the normal limit.
+// If the nodes are far apart, answers are slow, and waiting for them would delay the next batch. So awaitSlot may
+// also return without an answer, once the interval Limits.Gap has passed since the previous batch was sent.
+// mayOverlap is then true, and the next batch may exceed Limits.InFlight.
 func (b *Batcher[T]) awaitSlot(ctx context.Context) (mayOverlap, ok bool) {
 	for int(b.inFlight.Load()) >= b.limits.InFlight {
 		select {

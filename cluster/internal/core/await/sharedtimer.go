@@ -9,13 +9,13 @@ import (
 // sharedTick is the longest wait for a tick.
 const sharedTick = 50 * time.Millisecond
 
-// SharedTimer lets many callers wait for their answers with one timer between them. The timer runs only while
-// callers wait. The zero value is ready to use.
+// SharedTimer is a cheap way for many requests to wait for their answers: they all share one timer. The timer runs
+// only while a request waits. The zero value is ready to use.
 //
-// Waiting on a request's context is expensive: it needs a timer and a registration with each parent context,
-// about a tenth of the leader's work to create a short link. So a caller first waits only for its answer or
-// for the next tick of the shared timer. Nearly all answers arrive before the tick. Only the remaining
-// callers go on to wait on their contexts.
+// Normally each request would wait on its own context, which needs a timer and a registration with each parent
+// context. That costs about a tenth of the leader's work to create a short link. So a request ignores its context
+// at first, and waits only for its answer or for the next tick of the shared timer. Nearly all answers arrive
+// before the tick. Only a request that is still unanswered then waits on its context too.
 type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }

@@ -31,10 +31,13 @@ func (d *rpcDeadlines) add(deadline time.Time) {
 	}
 }
 
-// forLeader returns the deadline to send to the leader with an RPC that several callers share. If the leader
-// may wait for keys, it must give up early enough for its answer to reach the caller with the earliest
-// deadline. Otherwise that caller would get "outcome unknown" instead of a clear refusal. For example, if two
-// callers have 1 s and 5 s left, the leader gets 0.9 s, which leaves 0.1 s for its answer to travel.
+// forLeader returns the deadline that the leader gets for an RPC. One RPC carries the requests of several callers,
+// each with its own deadline. If the leader answers without waiting, it gets the latest of these deadlines.
+//
+// If the leader may wait for keys, it gets slightly less than the earliest deadline, so that its answer reaches
+// every caller in time. A caller that got no answer would have to report "outcome unknown" instead of a clear
+// refusal. For example, if two callers have 1 s and 5 s left, the leader gets 0.9 s, which leaves 0.1 s for its
+// answer to travel.
 func (d *rpcDeadlines) forLeader() time.Time {
 	if d.wait == issuer.NoWait {
 		return d.last

@@ -147,10 +147,11 @@ func (r *remoteLeader) Change(ctx context.Context, method rpc.Method, request, r
 	return peers.Call(ctx, r.router.cfg.Client, r.target, method, request, response)
 }
 
-// call makes an RPC to the leader, and cancels it if the leader changes. This node waits for the response
-// until deadline. It tells the leader to stop working on the request at leaderDeadline, which may be earlier,
-// so that the leader's refusal can still arrive in time. If no response arrived, this node could not know
-// whether the request took effect.
+// call makes an RPC to the leader, and cancels the RPC if the leader changes. This node waits for the response
+// until deadline, but tells the leader to give up at leaderDeadline.
+//
+// leaderDeadline may be the earlier of the two. If the leader runs out of time, its refusal then still reaches this
+// node. Without a response, this node could not know whether the request took effect.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, method rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

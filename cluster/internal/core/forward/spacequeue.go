@@ -17,10 +17,12 @@ const (
 	minSpaceCalls = 64
 )
 
-// spaceQueue resends the forwarded calls that the leader could not serve at once, because it had no keys
-// ready. This time the leader may hold the RPC until it has keys. Each key space gets its own RPCs, so a slow
-// key space delays only its own calls. Calls that arrive while an RPC for their key space is in flight share
-// the next RPC.
+// spaceQueue holds forwarded calls for their second attempt. At the first attempt the leader had no keys ready, and
+// answered "later" so as not to delay the other calls in the RPC. spaceQueue resends these calls in an RPC that
+// lets the leader wait for keys.
+//
+// Each key space gets its own RPCs, so a slow key space delays only its own calls. Calls that arrive while an RPC
+// for their key space is in flight share the next RPC.
 type spaceQueue[T any] struct {
 	maxCount int // limits the sum of the counts in one RPC
 	maxBytes int // limits the sum of the bytes in one RPC

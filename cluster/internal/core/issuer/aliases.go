@@ -15,33 +15,33 @@ import (
 // reserved keys as used, so it would refuse the alias, although nobody has the key yet. The leader therefore
 // first releases the key: it writes a log entry that marks the key as unused again.
 //
-// The release is safe: "summer" cannot both become the alias and be issued as a key (guarantees P1 and P4 in
-// docs/testing). These rules ensure that:
+// "summer" must never both become an alias and be issued as a key (guarantees P1 and P4 in docs/testing). These
+// rules prevent that:
 //
-//   - If a client takes the key from the buffer first, the key stays used, and the alias is refused.
-//     Otherwise the leader removes the key from the buffer before the release, so no client can take it.
-//   - Until the release is applied, the key still looks used. A client might pretend that it was given the
-//     key, and ask for a link under it. The release would not notice that link. So the leader, which knows
-//     that it gave the key to nobody, refuses such a request.
+//   - If a client takes the key from the buffer first, the key stays used, and the alias is refused. Otherwise the
+//     leader removes the key from the buffer before the release, so no client can take it.
+//   - While the release is pending, a client could guess the key, and ask for a link under it. The key still looks
+//     used, so the state machine would create that link, and the release would then free the link's key. So the
+//     leader, which knows that it gave the key to nobody, refuses such a request.
 //   - The key goes back into the buffer only if the release has definitely failed.
-//   - The release names the reservation that it undoes. The state machine frees the key only if the key still
-//     belongs to that reservation, and the reservation was made in the current raft term.
+//   - The release carries the id of the reservation that it undoes. The state machine frees the key only if the key
+//     still belongs to that reservation, and the reservation was made in the current raft term.
 //   - The state machine accepts the alias only if the key is unused.
 //
-// At worst, bad timing gets the alias refused. That happens if another new link has borrowed the key, or if
-// this leader or the next one reserves the key again before the alias reaches the log.
+// With unlucky timing, the alias is still refused, which is safe. That happens if the leader has already picked the
+// key for another new link, or if a leader reserves the key again before the alias reaches the log.
 
 // leaseWait limits how long an alias waits for a lease that might contain its key. A lease can take long,
 // because a key space that has just grown must first search all links for aliases.
 const leaseWait = time.Second
 
-// ReleaseAliases tries to keep aliases (link names that clients choose) from being refused merely because the
-// leader has reserved the same strings as keys. The leader reserves keys in advance and keeps them in buffers,
-// and a reserved key counts as used. ReleaseAliases takes each key that equals an alias out of its buffer, and
-// marks the key as unused again.
+// ReleaseAliases frees the buffered keys that equal any of the given aliases (link names that clients choose). The
+// leader reserves keys in advance and keeps them in buffers. A reserved key counts as used, so the state machine
+// would refuse it as an alias. ReleaseAliases therefore takes each such key out of its buffer, and marks the key as
+// unused again.
 //
-// The caller then submits the links to the raft log, and must call done afterwards, even after an error. Until
-// done is called, the affected buffers are not refilled, so the caller must not wait for keys.
+// The caller then submits the links to the raft log, and must call done afterwards, even after an error. Until done
+// is called, the affected buffers are not refilled. So the caller must not wait for keys in the meantime.
 func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait WaitMode) (done func(), err error) {
 	locked := map[string]*keybuf.Buffer{}
 	done = func() { unlockBuffers(locked) }

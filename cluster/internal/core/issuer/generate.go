@@ -14,10 +14,12 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is the number of unused keys that must never be issued, because they contain a blocked word or
-	// an admin has excluded them. It counts only keys of the key space's longest length, including those that
-	// are not generated yet. The value comes from the state machine's refusal, and is 0 if the refusal does not
-	// report it.
+	// Unusable is how many of the remaining keys must never be issued, because they contain a blocked word or an
+	// admin has excluded them. If the key space has keys of several lengths, only the longest keys count, whether
+	// or not they are generated yet.
+	//
+	// The state machine reports this number when it refuses a command for lack of keys. Unusable is 0 if the
+	// refusal has no such number.
 	Unusable uint64
 }
 
@@ -26,13 +28,14 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to the table unused_keys after a request found too few there. It is for requests that take
-// their keys straight from that table instead of from the leader's buffer, for example those with an
-// idempotency key. The caller then retries the request, but other requests may take the new keys first.
+// Generate adds keys to the state machine's table unused_keys, after a request found too few keys there. Some
+// requests take their keys straight from that table instead of from the leader's buffer, for example requests with
+// an idempotency key. After Generate, the caller retries the request. The retry can fail again, because other
+// requests may take the new keys first.
 //
-// If the key space is nearly used up and cannot grow to longer keys, the missing keys may be in the leader's
-// buffer. Generate then moves the buffered keys back to the table. If even those would not be enough, it leaves
-// them in the buffer, and returns fsm.ErrKeyspaceExhausted.
+// If the key space is nearly used up and cannot grow to longer keys, too few keys can be generated. Generate then
+// moves the keys in the leader's buffer back to the table, provided that they make up the difference. If they do
+// not, it leaves them in the buffer, and returns fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.
@@ -56,12 +59,12 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	return is.releaseLastKeys(ctx, b, demand, short)
 }
 
-// generateFor proposes log entries that generate keys, until at least demand.Count keys of the key space's
-// longest length are available. It returns the number of available keys of that length.
+// generateFor proposes log entries that generate keys, until at least demand.Count keys are available. It returns
+// the number of available keys. If the key space has keys of several lengths, only the longest keys count.
 //
-// If the key space runs out first, generateFor tries to grow it, that is, to continue with longer keys. In
-// mode acceptFewer, the remaining keys are used up before that. For example, if 100 keys are wanted and only
-// 30 are left, generateFor returns 30 in mode acceptFewer, but grows the key space in mode needAll.
+// If the key space runs out first, generateFor tries to grow it, that is, to continue with longer keys. In mode
+// acceptFewer, it does so only if no key at all is left. For example, 100 keys are wanted and only 30 are left. In
+// mode acceptFewer, generateFor returns 30. In mode needAll, it grows the key space.
 func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode) (usable uint64, err error) {
 	// Each log entry generates a limited number of keys, so this may take many rounds. Stop if the leader is
 	// paused, so that a leadership transfer need not wait for them all.

@@ -13,10 +13,13 @@ const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 // leadership (see [Issuer.Close]). The node sends the commands to the new leader, which marks the keys as
 // unused again, so that they are not wasted. A second call returns no commands.
 //
-// This cannot cause a key to be issued twice. Keys that were handed out, or lent to a new link, had left the
-// buffers before Close, and a closed buffer takes none back. The node will never hand the remaining keys out
-// from memory, because it starts each term with empty buffers. A command may even arrive late or twice: the
-// state machine skips any key that has been reserved again in the meantime, or that ever had a link.
+// Giving these keys back cannot cause a key to be issued twice:
+//
+//   - No client or link has any of them. Keys that were handed out, or picked for a new link, left the buffers
+//     before Close, and cannot return to a closed buffer.
+//   - This node will never hand them out, because it starts each term with empty buffers.
+//   - A command that arrives late or twice does no harm. The state machine skips any key that was reserved again in
+//     the meantime, or that ever had a link.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()

@@ -80,9 +80,9 @@ const (
 // proposes log entries that mark their keys as unused again. The caller must first stop new requests by
 // pausing the leader. After a successful Release, the node issues no keys until Resume or a new term.
 //
-// If a proposal fails, Release puts its keys back into the buffers only if the proposal definitely never
-// reached the log. An entry that did reach the log may still mark the keys as unused, and they could then be
-// issued twice.
+// If a proposal fails, Release puts the keys back into the buffers only if the proposal definitely never reached
+// the log. Otherwise the entry might still commit. The keys would then be both in a buffer and marked as unused,
+// and could be issued twice.
 func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) error {
 	is.awaitBorrowers(ctx, term)
 	buffers := is.buffersOf(term)
@@ -222,9 +222,10 @@ func releaseCommand(op *pb.Release) *pb.Command {
 // back the keys that they did not use, and then for refills in progress. Both waits have a timeout. The
 // caller must first stop new requests and refills by pausing the leader.
 //
-// Call Quiesce before a leadership transfer, because only keys that are in a buffer can be given back. A key
-// that is still on its way there is wasted. The buffered keys are normally given back by Release. A leader
-// with a slow disk may skip Release, and send them to the next leader instead (see Leftovers).
+// Call Quiesce before a leadership transfer. The leader can give back only the keys that are in its buffers, so a
+// key that is still on its way there would be wasted. Quiesce itself gives nothing back. Normally Release does
+// that, but a leader with a slow disk may skip Release, and send the keys to the next leader instead (see
+// Leftovers).
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

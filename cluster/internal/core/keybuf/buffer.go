@@ -119,12 +119,12 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. A
-// buffer is replaced after its key space got longer keys or was restored from a backup.
+// Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. The
+// leader replaces a buffer after its key space got longer keys or was restored from a backup.
 //
-// b.known must survive because it is used to detect guessed keys. It names the last log entry that reserved
-// keys for the buffer, and a key from any later entry counts as guessed. Without b.known, every key that the
-// old buffer handed out in this term would look guessed, and clients could not create links under those keys.
+// b.known is the last log entry that is known to have reserved keys for b. If a client asks for a link under a
+// key that a later entry reserved, the client must have guessed the key, and is refused. So if b.known were reset,
+// every key that the old buffer handed out in this term would look guessed.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return

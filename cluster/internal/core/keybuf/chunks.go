@@ -157,9 +157,9 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	// maxRestoredChunks limits the cost of putting unused keys back into the buffer. The buffer is a sorted
-	// slice of chunks (runs of keys with consecutive numbers), and inserting a chunk shifts all later ones. So
-	// once there are this many chunks, restore throws keys away rather than insert another chunk.
+	// maxRestoredChunks limits the cost of putting unused keys back into the buffer. The buffer is a sorted slice
+	// of chunks (runs of keys with consecutive numbers), and inserting a chunk shifts all later ones. So once the
+	// buffer has this many chunks, the method restore drops any keys that would need a new chunk.
 	//
 	// The limit is high enough that a small key space, which cannot afford to lose keys, never reaches it.
 	// Such a key space buffers at most 10,000 keys, and so has at most 10,000 chunks.

@@ -37,8 +37,8 @@ const ExhaustedRetry = 10 * time.Second
 // Exhaust records that a refill failed because the key space has no keys left. Refills stop, and requests
 // that find too few keys fail with err instead of waiting.
 //
-// supply is the key space's state from just before the failed refill. RetryExhausted resumes the refills when
-// it sees a different state, or after a delay.
+// The argument supply describes the key space just before the failed refill, for example how many unused keys it
+// had. RetryExhausted resumes the refills once that description changes, or after a delay.
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

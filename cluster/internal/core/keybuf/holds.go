@@ -5,10 +5,10 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // A client may create a link only under a key that it has taken. The state machine knows which keys are
 // leased, but not which leased keys are still in the buffer. The leader learns that from Holds.
 
-// knownLease identifies the newest lease (a log entry that reserves keys) that the buffer has been told
-// about. It helps to detect guessed keys. For example, if index is 50 and entry 60 reserved more keys for the
-// buffer, none of those keys can have been handed out yet. A client that wants to use one of them as a link's
-// name has guessed it, and is refused.
+// knownLease identifies the newest lease (a log entry that reserves keys) that the buffer has been told about. The
+// buffer cannot have handed out any key of a later lease. For example, index is 50, and entry 60 has just reserved
+// more keys for the buffer. A client that asks for a link under a key of entry 60 must have guessed that key, and
+// is refused.
 //
 // Close and Drain empty the buffer but keep this value, because the node may go on leading in the same term,
 // for example after a failed leadership transfer. Without the value, keys that clients got earlier in the term
@@ -19,9 +19,10 @@ type knownLease struct{ term, index uint64 }
 // handing out any of these keys. Otherwise a client that uses its key as the name of a new link would be
 // refused, as if it had guessed the key.
 //
-// incoming lists the numbers of the keys that the caller is about to put into the buffer with Add. Add takes
-// time, and meanwhile a client could guess one of these keys. With the list, Holds knows that such a key was
-// not handed out. The buffer keeps the slice and modifies it.
+// The keys themselves enter the buffer later, through Add, which takes time. Meanwhile they are not in the buffer,
+// so they would look as if they had been handed out, and a client could use one that it guessed. To prevent that,
+// pass their numbers as incoming: Holds then reports these keys as not handed out. The buffer keeps the slice and
+// modifies it.
 func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -36,12 +37,12 @@ func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keysp
 	b.leases++
 }
 
-// trimIncoming records that the keys with the numbers [from, to) have entered the buffer. It removes them
-// from b.incoming, the list of keys that are still expected. Otherwise they would look unissued even after
-// they were handed out. The caller holds the lock.
+// trimIncoming removes the key numbers [from, to) from b.incoming, because these keys have entered the buffer.
+// b.incoming lists the reserved keys that are still on their way to the buffer. A key that stayed on the list would
+// count as not handed out even after a client got it. The caller holds the lock.
 //
-// Keys arrive in order, so any earlier number in the list was skipped, and is removed too. For example, if
-// b.incoming is [100,200), trimIncoming(101, 150) leaves [150,200).
+// Keys arrive in order, so a number below from that is still on the list will never arrive, and is removed too. For
+// example, if b.incoming is [100,200), trimIncoming(101, 150) leaves [150,200).
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
@@ -61,10 +62,10 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 // that presents such a key has guessed it. The client must not use the key as a link's name, because the key
 // could later be issued to somebody else.
 //
-// The answer can be out of date, because a log entry reserves keys a moment before the buffer learns of them.
-// knownTo is the index of the last reserving entry that the buffer has learned of, or 0 if there is none in this
-// term. The caller must treat the keys of later entries as guessed too. For example, if knownTo is 50 and entry
-// 51 reserved the key, held is false, although no client can have got the key from the buffer.
+// held can be wrongly false, because the buffer learns of newly reserved keys only a moment after a log entry has
+// reserved them. So Holds also returns knownTo, the index of the last such entry that the buffer has learned of, or
+// 0 if there is none in this term. The caller must treat the keys of later entries as guessed too. For example, if
+// entry 51 reserved the key and knownTo is 50, the key is guessed although held is false.
 func (b *Buffer) Holds(tierID uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

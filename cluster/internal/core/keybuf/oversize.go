@@ -4,8 +4,8 @@ package keybuf
 // is called an oversize lease. Its keys bypass the buffer, but the buffer must still count them as handed
 // out.
 //
-// The count is needed for the statistics. The leader regularly writes the count to the log. After a crash,
-// the statistics show a reserved key as lost unless it was counted there.
+// The statistics need that count, which the leader regularly writes to the log. After a crash, they show every
+// reserved key as lost unless the log says that the key was handed out.
 //
 // So after an oversize lease, the issuer calls one of the Record methods below. They do nothing if the
 // lease's raft term has ended.
@@ -28,12 +28,12 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer updates the count of handed-out keys after another node requested so many keys that
-// they bypassed the buffer.
+// RecordOversizeForPeer counts the keys of a lease as handed out. Call it after answering another node's request
+// that was too large for the buffer, and so got a lease (a reservation of keys) of its own.
 //
-// This node cannot tell whether its response arrived, so it also marks the keys as unconfirmed. That affects
-// only the statistics: if this node loses leadership before it writes the count to the log, unconfirmed keys
-// show up as lost instead of issued.
+// This node cannot tell whether its response arrived, so it also marks the keys as unconfirmed. The mark affects
+// only the statistics, and only if this node loses leadership before it writes the count to the log. The
+// unconfirmed keys then show up as lost instead of issued.
 func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,14 +59,15 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	}
 }
 
-// countOversize updates the count of handed-out keys after a request that was too large for the buffer got
-// its own lease. It also wakes the goroutine that reports the count to the log. The caller holds the lock.
+// countOversize counts the keys of an oversize lease as handed out. Such a lease reserves keys for a single request
+// that is too large for the buffer. countOversize also wakes the goroutine that writes the count to the log. The
+// caller holds the lock.
 //
-// lent is the number of the lease's keys that are only lent to new links. They are not counted yet, because
-// they come back if the links are refused.
+// lent is how many of the lease's keys were picked for new links that are still pending. These keys are not counted
+// yet, because they come back if the links are refused.
 //
-// The keys do not count toward the demand that determines the buffer's size, or one huge request would make
-// the buffer grow.
+// The buffer normally grows with the demand for keys. An oversize lease does not count as demand, because one huge
+// request should not make the buffer grow.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

@@ -189,8 +189,8 @@ func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspac
 // pushInChunks adds the keys of g to the buffer in chunks of at most ChunkKeys keys. It reports false if the
 // term has ended.
 //
-// Chunks are limited so that each fits into one log command. A node that loses leadership needs that to pass
-// its buffered keys to the next leader.
+// The limit matters when the node loses leadership. The node then sends its buffered keys to the next leader in log
+// commands, and each chunk must fit into one command.
 func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
 	for g.Count > 0 {
 		chunk := g.Split(min(ChunkKeys, g.Count))

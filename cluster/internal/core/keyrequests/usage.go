@@ -178,12 +178,13 @@ func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
 	}
 }
 
-// withoutOldBuffer corrects the statistics of a key space after an election. The keys that a previous leader
-// had in its buffer are lost, but the state machine may still count them as available. For an idle key space,
-// the state machine takes a second or more to correct its count (see Issuer.CountLost).
+// withoutOldBuffer corrects the statistics of a key space after an election. The keys that a previous leader had in
+// its buffer are lost, but the state machine may still count them as available. In an idle key space, that can last
+// a second or more (see Issuer.CountLost).
 //
-// A key space has one row for each key length. withoutOldBuffer returns these rows with the keys counted as
-// lost. Only the first row differs, because it holds these counts for the whole key space.
+// tiers holds the key space's rows in the state machine, one row for each key length. withoutOldBuffer returns
+// these rows with the old buffer's keys counted as lost. It needs to change only the first row, which holds the
+// counts of buffered and lost keys for the whole key space.
 func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if tiers[0].Buffered == 0 || tiers[0].BufferTerm >= term {
 		return tiers
@@ -195,11 +196,11 @@ func withoutOldBuffer(tiers []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, tiers[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out that the state machine still counts as buffered.
-// The leader reports its count through the log only now and then, so without this correction the statistics
-// could lag by a second.
+// unreported returns how many keys the leader has handed out without telling the state machine yet. The leader
+// writes its count of handed-out keys to the log only now and then. Until it does, the state machine counts these
+// keys as buffered, so its statistics alone could lag by a second.
 //
-// A key space has one row for each key length. Pass the first row, which holds the counts for the whole key
+// first is the first of the key space's rows in the state machine. That row holds the counts for the whole key
 // space.
 func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 	if buffer.Term != first.BufferTerm {
@@ -222,11 +223,11 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 
 // setCounts sets the counts that add up to the size, and the forecast.
 func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
-	// A key space of voucher codes has its own counter of issued codes. Prefer it, because it is exact:
-	// counts.Issued can be wrong about codes that were issued by an older release or restored from a backup.
+	// A key space of voucher codes has its own counter of issued codes, which is exact. Use it instead of
+	// counts.Issued, which can miscount codes that an older release issued or that were restored from a backup.
 	//
-	// All counts must still add up to the size of the key space. So if Issued falls by 10, raise Burned (the
-	// keys that were discarded as a precaution) by 10, and vice versa.
+	// All counts must still add up to the size of the key space. So Burned (the keys that were discarded as a
+	// precaution) absorbs the difference: if Issued falls by 10, Burned rises by 10, and vice versa.
 	if s.Codes != nil {
 		issuedOrBurned := counts.Issued + counts.Burned
 		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)

@@ -131,13 +131,13 @@ func (r *Reader) hasApplied(index uint64) bool {
 	return err == nil && r.cfg.Machine.Applied() >= commandIndex
 }
 
-// StepDown records, when this node stops being the leader, up to what time its state is known to be complete.
-// Age then tells readers how long ago that was. StepDown uses the last time that a majority followed this
-// node, because until then no other leader can have committed anything.
+// StepDown lets a former leader know how out of date its state may be (see Age). Call it when this node stops being
+// the leader. StepDown records the last time at which a majority followed this node. The state was complete at that
+// time, because no other leader can have committed anything before then.
 //
-// Using the current time could make stale data look fresh. A leader normally steps down within a heartbeat
-// timeout of losing its majority, but much later if its disk hangs, its process is suspended, or delayed
-// responses arrive.
+// Recording the current time instead could make stale data look fresh, because the node may have lost its majority
+// long ago. A leader normally steps down within a heartbeat timeout of losing its majority. But it steps down much
+// later if its disk hangs, its process is suspended, or delayed responses arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
 	followedUntil, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term)

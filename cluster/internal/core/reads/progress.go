@@ -29,11 +29,12 @@ const (
 // (package datadir), but only a leader can tell it about the rest. So until the node has caught up:
 //
 //   - The node does not report itself as ready.
-//   - Local reads wait, and so do the checks of their access tokens. This wait ends at the latest when the node
-//     has run for startTimeout (see AwaitStart).
-//   - Token checks for writes wait until the request's deadline. On a new node, all token checks do.
-//   - If a peer says that it was added to the cluster more recently than this node's state shows, the node
-//     believes the peer, because it may have missed that log entry (package identity).
+//   - Local reads wait, and so do the checks of their access tokens. They stop waiting once the node has run for
+//     startTimeout (see AwaitStart).
+//   - The check of a write's access token waits too, but for as long as the request's deadline allows. On a new
+//     node, the token checks of reads also wait that long.
+//   - The node believes a peer that claims to have joined the cluster after the last change that the node knows
+//     of. The node may have missed the log entry that added the peer (package identity).
 //   - The node does not check its own row in the table of nodes (package membership).
 type Progress struct {
 	caughtUp     atomic.Bool
@@ -134,8 +135,9 @@ func (r *Reader) tryCatchUp(ctx context.Context) error {
 // cheaper than CatchUp, but not linearizable: normally it does not ask the leader, and only waits until this
 // node has applied the entries that it knows to be committed.
 //
-// It does ask the leader if this node may have missed entries: after a start or a failed write to the log, or
-// if the node has not been up to date for a heartbeat timeout.
+// CatchUpIfBehind does ask the leader if this node may have missed committed entries. That is the case if the node
+// has not caught up since it started or since a write to its log failed, or if the node was last up to date more
+// than a heartbeat timeout ago.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
@@ -168,9 +170,11 @@ func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	return err
 }
 
-// InContact reports whether this node leads, or was up to date with the leader within the last heartbeat
-// timeout. It reports false just after the process was suspended, even on a leader. A node that is not in
-// contact may have missed recent changes, so CatchUpIfBehind asks the leader.
+// InContact reports whether this node leads, or was up to date with the leader within the last heartbeat timeout.
+// If it reports false, the node may have missed recent changes, so CatchUpIfBehind asks the leader.
+//
+// InContact also reports false just after the process was suspended. That holds even on a leader, which may have
+// been replaced in the meantime.
 func (r *Reader) InContact() bool {
 	// A leader's age is always 0, even just after a pause. The router refreshes several times in
 	// a heartbeat timeout, so an older refresh reveals the pause.

@@ -25,12 +25,11 @@ const (
 	keyAlways
 )
 
-// searchesURL predicts whether op will make the state machine search for an existing link with the same URL,
-// which is slow. A client can ask for that search, to reuse a link instead of creating a duplicate. op may be
-// nil.
+// searchesURL predicts whether op will make the state machine search for an existing link with the same URL, which
+// is slow. A client can ask for that search, to reuse a link instead of creating a duplicate. op may be nil.
 //
-// With the policy keyUnlessURLExists, searchesURL first looks the URL up, and predicts no search if the URL
-// is unknown. With keyAlways, it skips that lookup.
+// The prediction depends on policy. With keyAlways, every request for a search counts. With keyUnlessURLExists, a
+// request counts only if a quick check (mayExist) finds that a link with this URL may exist.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -45,8 +44,8 @@ func (l *Leader) mayExist(url string) bool {
 	return err == nil && found
 }
 
-// usesKey reports whether op creates a link whose name is a key that kgs generated: either a new key, or one
-// that the client received earlier (op.TakenKey). The leader must supply a new key, and check an earlier one.
+// usesKey reports whether op creates a link under a key that kgs generates. That is either a new key, which the
+// leader must supply, or a key that the client received earlier (op.TakenKey), which the leader must check.
 //
 // usesKey reports false if op is nil, or if the client made up the name (op.Alias). It also reports false if
 // the key space allows no links, because the state machine refuses such a link anyway.
@@ -82,12 +81,13 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 		return
 	}
 
-	// If held is true here, the client has guessed a buffered key, in a request with an idempotency key. Such
-	// a request must get the same refusal on every retry, even if the leader has issued the key to somebody
-	// else by then. Only the state machine stores answers for retries, so the refusal must come from there.
+	// If held is true here, the client has guessed a buffered key, and its request has an idempotency key. Every
+	// retry of the request must get the same refusal, even if the leader has issued the key to somebody else by
+	// then. Only the state machine stores answers for retries. So the leader does not refuse the command itself,
+	// but makes the state machine refuse it.
 	//
-	// Setting bufferedTo to 0 forces that refusal. It tells the state machine that none of the keys that this
-	// leader reserved has reached the buffer, so no client can have received one.
+	// For that, the leader sets bufferedTo to 0. The state machine concludes that none of this leader's reserved
+	// keys has reached the buffer yet, and so that the client cannot have received the key.
 	if held {
 		bufferedTo = 0
 	}
@@ -97,9 +97,9 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 // addGeneratedKeys gives a key to each new link at the given indexes. The keys come from the leader's
 // in-memory buffers, one per key space. They are only borrowed: repayLoans later puts back the unused ones.
 //
-// Like locks, the buffers must be visited in a fixed order, here by name, because an empty buffer may get no
-// new keys until its borrowers have finished. Otherwise two calls could deadlock: one borrows from buffer A
-// and waits for B, while the other borrows from B and waits for A.
+// addGeneratedKeys visits the buffers in the order of their names, to avoid a deadlock. Borrowing is like taking a
+// lock, because an empty buffer might not be refilled until its borrowers have finished. Without a fixed order, one
+// call could borrow from buffer A and wait for B, while another borrows from B and waits for A.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })

@@ -26,9 +26,9 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes converts the time that a command takes to apply into bytes, so that the size limit of a log
-	// entry also keeps the entry quick to apply. For example, a command that takes as long as creating three
-	// plain links (its fsm.Work is 3) counts as at least 3*workBytes, however short the command is.
+	// workBytes lets the size limit of a log entry also limit how long the entry takes to apply. A command that is
+	// slow to apply counts as large, however short it really is. For example, a command that takes as long as
+	// creating three plain links (its fsm.Work is 3) counts as at least 3*workBytes bytes.
 	//
 	// workBytes is chosen so that MaxEntryCommands plain links, with their keys, exactly fill an entry.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes

@@ -79,9 +79,10 @@ func mayHaveStoredAnswer(ctx context.Context, cmd *pb.Command, answer propose.An
 		return hasIdempotencyKey(cmd) && refusedByNode
 
 	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
-		// The command may have succeeded although its answer got lost, for example in an election. The state
-		// machine also stores answers by request id, so look even if the command has no idempotency key. The
-		// lookup must first catch up with the leader, so skip it if ctx has already ended.
+		// The command may have succeeded although its answer got lost, for example in an election. Look for a
+		// stored answer even if the command has no idempotency key, because the state machine also stores answers
+		// by request id. But do not look if ctx has ended, because the lookup needs time to catch up with the
+		// leader.
 		return ctx.Err() == nil
 
 	case errors.Is(answer.Err, failure.ErrRevoked):

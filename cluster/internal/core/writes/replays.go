@@ -35,9 +35,9 @@ func checkedAnswer(machine *fsm.Machine, cmd *pb.Command, result *pb.Result) pro
 // replayTimeout limits how long a node that refuses writes waits for the leader to replay keys.
 const replayTimeout = 2 * time.Second
 
-// replayAtLeader lets the leader answer a retried request for keys. This node has the stored answer to the
-// first attempt, but could not catch up with the leader. The client may have given the keys back since, and
-// then must not get them again. Only an up-to-date node can tell.
+// replayAtLeader forwards a retried request for keys to the leader. Use it when this node has the stored answer to
+// the first attempt, but could not catch up with the leader. This node must not return that answer itself: the
+// client may have given the keys back since, and only an up-to-date node can know that.
 //
 // If the leader does not answer, the command fails with the given error.
 func (w *Writer) replayAtLeader(ctx context.Context, cmd *pb.Command, refusal error) propose.Answer {
