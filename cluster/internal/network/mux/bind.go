@@ -11,21 +11,23 @@ import (
 // and removed, and a new n2 joins and later leads. Then n3 would forward all writes to the removed n2, and count
 // its vote.
 //
-// So each connection that this node dials is bound to the peer's disk id (the id of its data directory) from the
-// handshake. After each change of the member list, the connection fails unless this node's log still lists the
-// peer with that disk id.
+// So each connection that this node dials is bound to the disk id that the peer sent in the handshake. A disk id is
+// the random id of a data directory. After each change of the member list, the connection fails unless this node's
+// log still lists the peer with that disk id.
 //
-// The first check differs for raft and for RPCs:
+// Whether a new connection gets the same check depends on its kind:
 //
-//   - A new raft connection is checked against the log at once. Raft is only safe if each answer comes from the
-//     data directory that this node's own log lists. The check blocks no valid election. If a candidate's log lacks
-//     a member's disk id, that log lacks committed entries, so the candidate must not win anyway.
-//   - A new RPC connection only has to pass the handshake, which is less strict: a lagging node accepts a disk id
-//     that is not in its log yet. So the node can call its leader while it catches up.
+//   - A raft connection is checked against the log at once. Raft is only safe if each answer comes from the data
+//     directory that this node's own log lists. The check may keep a candidate from reaching a member whose disk id
+//     is missing from the candidate's log. But such a log lacks committed entries, so that candidate must not win
+//     anyway.
+//   - An RPC connection only has to pass the handshake, which is less strict: a lagging node accepts a disk id that
+//     is not in its log yet. So the node can call its leader while it catches up.
 //
-// Incoming connections are not bound to a disk id. A joining node, or a leader that this node does not know yet,
-// must keep its connection while the member list changes. That is safe: nobody relies on the answers that this node
-// gives to a removed node, and the leader refuses a removed node's requests (identity.Roster.Recheck).
+// Incoming connections are not bound to a disk id, because a joining node, or a leader that this node does not know
+// yet, must keep its connection while the member list changes. So a removed node may stay connected to this node.
+// That is safe: nobody relies on the answers that a removed node gets, and the leader refuses its requests
+// (identity.Roster.Recheck).
 
 var errOtherDirectory = errors.New("this node's log gives the id to another data directory")
 

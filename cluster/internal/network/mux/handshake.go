@@ -14,17 +14,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// The handshake. Numbers are big-endian. Messages are protobuf messages of package
-// kgs.cluster.v1, each after its length as a uint16, at most 4 KiB:
+// Every connection between nodes begins with a handshake of three messages. They are protobuf messages of package
+// kgs.cluster.v1. Each is at most 4 KiB long, and is preceded by its length as a big-endian uint16.
 //
 //	dialer   -> "KGS1" kind Hello
-//	acceptor -> Welcome, with its own Hello or a refusal, after which it closes the connection
+//	acceptor -> Welcome, with its own Hello or a refusal; after a refusal, it closes the connection
 //	dialer   -> Verdict, immediately followed by the data of the connection
 //
 // With TLS (tls.go), the handshake takes place inside the TLS connection.
 //
-// The Verdict costs no round trip. It tells the acceptor if and why the dialer refuses it, so
-// that both sides log the same reason.
+// The Verdict tells the acceptor whether the dialer refuses it, and why, so that both sides can log the same
+// reason. It costs no extra round trip, because the dialer does not wait for an answer.
 
 const (
 	protocolName     = "KGS"

@@ -12,8 +12,9 @@ const lookupTimeout = 2 * time.Second
 // Lookup returns the IP addresses of a host. A nil Lookup resolves nothing.
 type Lookup func(ctx context.Context, host string) ([]string, error)
 
-// Expand resolves the host name in addr, and returns a HOST:PORT for each of its IP addresses. One name may stand
-// for all nodes. Dialing that name would reach only the first node that listens, which may be the dialer itself.
+// Expand resolves the host name in addr, and returns a HOST:PORT for each of its IP addresses. Use it for a name
+// that may resolve to all nodes of the cluster. Dialing such a name directly would reach only the first node that
+// listens, which may be the dialer itself.
 //
 // If the lookup fails or finds only one address, Expand returns addr unchanged. A later dial of addr then reports
 // any error.

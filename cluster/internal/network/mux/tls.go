@@ -201,9 +201,10 @@ func refuseTLS(conn net.Conn, head []byte) error {
 // change.
 const onlyOneHasTLS = "one of the two nodes uses TLS and the other does not: start all nodes with TLS files, or all without"
 
-// tellPlainly sends an unencrypted refusal, which says that only one of the two nodes uses TLS. A dialer without
-// TLS reports the refusal's text. A dialer with TLS cannot decode the refusal, but learns from the unencrypted
-// bytes that this node does not use TLS. Write errors are ignored, because the dialer may be gone.
+// tellPlainly refuses a connection on which only one of the two nodes uses TLS, and says so in an unencrypted
+// message. A dialer without TLS reports the message's text. A dialer with TLS cannot decode the message, but learns
+// from the unencrypted bytes that this node does not use TLS. Write errors are ignored, because the dialer may be
+// gone.
 func tellPlainly(conn net.Conn) {
 	_ = writeMessage(conn, nil, &pb.Welcome{Refusal: onlyOneHasTLS})
 }

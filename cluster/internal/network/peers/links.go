@@ -21,11 +21,12 @@ func (m Member) CannotCall(other Member) bool {
 // IsCutFrom reports whether calls fail in either direction.
 func (m Member) IsCutFrom(other Member) bool { return m.CannotCall(other) || other.CannotCall(m) }
 
-// Problems returns why each member is unhealthy, or nil for a healthy member. A member is unhealthy if
-// Member.Problem says so. In addition, if two healthy voters cannot call each other, Problems marks one of them as
-// unhealthy. So any majority of the remaining healthy voters can elect a leader.
+// Problems returns, for each member, the reason why it is unhealthy, or nil if it is healthy. A member is unhealthy
+// if Member.Problem says so. In addition, if two otherwise healthy voters cannot call each other, Problems marks
+// one of them as unhealthy. So all voters that count as healthy can reach each other, and can elect a leader if
+// they are a majority.
 //
-// Problems marks the follower with the most broken connections first, and never marks the leader for this reason.
+// To choose between the two, Problems marks the voter with the most broken connections first, but never the leader.
 // For example, if n3 can call neither n1 nor n2, only n3 is marked.
 func Problems(members []Member, leader string) []error {
 	problems := make([]error, len(members))

@@ -29,10 +29,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 
 	t.extend(id, args) // reads the log too, so it must come before the check below
 
-	// Send entries only if this node still leads, because only a leader's log is never overwritten. Otherwise
-	// the request could mix two logs. For example, raft builds a request, and reads entry 10 as its previous
-	// entry. A new leader then overwrites entries 10 and 11 on this node, and raft puts the new 11 into the
-	// request. A peer that has the old 10 would accept the request, and store the new 11 after the old 10.
+	// Send entries only if this node still leads. Once it has stepped down, a new leader can overwrite its log
+	// while raft is building the request, and the request could mix two logs. For example, raft reads entry 10, and
+	// names it in the request as the previous entry. A new leader then overwrites entries 10 and 11 on this node,
+	// and raft puts the new 11 into the request. A peer that has the old 10 would accept the request, and store the
+	// new 11 after the old 10.
 	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}

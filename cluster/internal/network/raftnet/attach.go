@@ -87,12 +87,12 @@ func (n node) entry(index uint64) *raft.Log {
 	return &e
 }
 
-// committedUpTo returns the highest log index that this node knows to be committed. Raft forgets that index
-// in a restart, so committedUpTo also considers the last entry that the state machine has applied, which the
-// caller passes as state.
+// committedUpTo returns the highest log index that this node knows to be committed. Raft forgets that index in a
+// restart. But only committed entries are applied, so committedUpTo also considers the state machine's last applied
+// entry, which the caller passes as state.
 //
-// That entry counts only if the log has an entry with the same index and term, because the state machine's
-// data may have been copied from a node with a different log.
+// The state machine's data may have been copied from a node with a different log. So committedUpTo uses state only
+// if this node's log has an entry with the same index and term.
 func (n node) committedUpTo(state raftlog.Position) uint64 {
 	known := n.raft.AppliedIndex()
 	if last := n.entry(state.Index); last != nil && last.Term == state.Term {

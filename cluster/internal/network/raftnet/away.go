@@ -11,9 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// unreachablePeers tracks which peers do not answer, so that they get log entries as soon as they are back.
-// An append to such a peer blocks instead of failing. It continues when the peer answers one of the
-// heartbeats that raft keeps sending.
+// unreachablePeers tracks which peers do not answer, so that they get log entries as soon as they are back. The
+// transport does not let an append (AppendEntries request) to such a peer fail, but holds it back. Raft keeps
+// sending heartbeats meanwhile, and the append goes out as soon as the peer answers one.
 //
 // If the appends failed, raft would double its pause after each one, up to 10 s (replicateTo in
 // replication.go). A restarted peer could then get no entries for 10 s. Meanwhile it would serve outdated

@@ -15,9 +15,9 @@ import (
 // voteAttempts is how often a candidate waits for a voter for Timeout.
 const voteAttempts = 3
 
-// Stable wraps the store in which raft keeps its term and vote. While raft writes to that store, the
-// transport answers heartbeats in raft's place. Otherwise a newly elected leader would hear nothing from a
-// voter with a slow disk, and could lose its majority.
+// Stable wraps the store in which raft keeps its term and vote, so that the transport knows when raft is writing to
+// it. Raft cannot answer heartbeats during such a write, so the transport answers them instead. Otherwise a newly
+// elected leader would hear nothing from a voter with a slow disk, and could lose its majority.
 func (t *Transport) Stable(stable raft.StableStore) raft.StableStore {
 	return watchedStable{stable, t}
 }
@@ -49,9 +49,9 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 // comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain
 // addresses, n3 would vote for n2 as well.
 //
-// The id alone is not enough, because a new node can reuse the id of a removed node. But those two never
-// campaign with the same last log entry. The same last entry would mean the same log, and a log gives the id
-// to only one of their data directories. Only that node may campaign.
+// Adding only the id would not be enough, because a new node can reuse the id of a removed node. The last log entry
+// tells these two apart. A node may campaign only if its own log assigns the id to its data directory, and one log
+// assigns the id to only one directory. So if both nodes campaign, their logs differ, and so do their last entries.
 func nameCandidacy(r *raft.RequestVoteRequest) {
 	candidacy := fmt.Sprintf("%s/%d/%d", r.ID, r.LastLogIndex, r.LastLogTerm)
 	// A node's vote for itself, and a vote stored by an older release, have a plain address. That never
@@ -59,12 +59,13 @@ func nameCandidacy(r *raft.RequestVoteRequest) {
 	r.Addr = []byte(mux.At(candidacy, string(r.Addr)))
 }
 
-// DecodePeer implements raft.Transport: it returns the plain network address in a request's Addr field. In
-// vote requests, the transport has added the candidate's id and last log index and term to that field
-// (nameCandidacy), and DecodePeer removes them again.
+// DecodePeer implements raft.Transport: it returns the plain network address in a request's Addr field. In a vote
+// request, the transport has added the candidate's identity to that field (see nameCandidacy), and DecodePeer
+// removes the identity again.
 //
-// A node that knows a leader normally refuses to vote for anyone else, and raft recognizes that leader by its
-// plain address. With the additions left in, the node would refuse its own leader too.
+// Raft needs the plain address to recognize its current leader. A node that knows a leader normally votes only for
+// that leader. If the identity stayed in, the addresses would not match, and the node would refuse to re-elect its
+// own leader.
 func (t *Transport) DecodePeer(name []byte) raft.ServerAddress {
 	_, addr := mux.Split(string(name))
 	return raft.ServerAddress(addr)

@@ -12,9 +12,10 @@ import (
 // but not n2. Now n2 refuses to vote for n3, and n2 cannot win without the dead n1. So there is no leader,
 // although two of three voters run.
 //
-// A candidate with a longer log has the newer member list, so it is safe to vote for it (Raft dissertation,
-// 4.1). The transport therefore replaces such a candidate's id with the id of a known voter before raft sees
-// the request. Raft still compares the logs.
+// It is safe to vote for such a candidate if its log is longer than this node's, because the candidate then has the
+// newer member list (Raft dissertation, 4.1). So before raft sees the request, the transport replaces the
+// candidate's id with the id of a voter that raft knows. The request then passes raft's check of the member list,
+// and raft still compares the logs.
 
 // votersID returns the id by which raft should judge a candidate: that of a voter if the
 // candidate is not a voter in this node's log but has a longer log; otherwise its own.

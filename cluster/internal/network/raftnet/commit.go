@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file is the leader's part in telling a follower how stale the follower's state may be. The leader puts
-// its latest commit index into each append (AppendEntries request).
+// This file helps a follower to know how stale its state may be. The leader puts its latest commit index into each
+// append (AppendEntries request), and the follower works out from that index when it was last up to date.
 //
 // For example, append A reaches the follower at 12:00. After the follower has answered, the leader reads its
 // commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has applied
@@ -18,8 +18,9 @@ import (
 // neither the commit index of B nor its time of arrival. There are two such cases:
 //
 //   - More entries may be committed than B says.
-//   - The follower has not answered A yet, or the last call to the follower failed. A may then arrive only
-//     after the leader has read the index for B, and the follower would take that index for newer than it is.
+//   - The follower has not answered A yet, or the last call to the follower failed. A may then still be in transit
+//     when the leader reads the index for B. If the leader reads the index at 11:59 and A arrives at 12:00, the
+//     follower would wrongly conclude that the index was read after 12:00.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -62,15 +63,15 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether the leader can vouch for the commit index in its next append
-// (AppendEntries request) to a peer. If not, the caller must mark that append as "partial", which warns the
-// peer that the index may be too low.
+// followedSinceUnmarked reports whether a majority has confirmed this node as leader since the peer answered its
+// last unmarked append. An append is an AppendEntries request, and is unmarked unless the leader has marked it as
+// "partial" to warn that its commit index may be too low. If the result is false, the caller must mark the next
+// append to the peer.
 //
-// The result is true if a majority has confirmed this node as leader since the peer answered the last append
-// without that mark. For example, that append reached the peer at 12:00. The peer will assume that the next
-// commit index covers everything that was committed by 12:00. But if no majority has confirmed this node
-// since then, a newer leader may have committed more. The peer would then think that its state is fresher
-// than it is.
+// For example, the last unmarked append reached the peer at 12:00. The peer will assume that the commit index of
+// the next unmarked append covers everything that was committed by 12:00. But if no majority has confirmed this
+// node since then, a newer leader may have committed more. The peer would then think that its state is fresher than
+// it is.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

@@ -92,17 +92,17 @@ package raftnet
 
 // Elections finish quickly only while hashicorp/raft behaves as follows. A change would not make them unsafe.
 //
-//   - A node that knows a leader normally votes only for that leader. Raft passes a vote request's Addr field
-//     through the transport's DecodePeer, and compares the result with the leader's address. The transport
-//     has added the candidate's identity to that field, so DecodePeer removes the identity again. Otherwise
-//     the two addresses would never match, and the node would refuse to re-elect its own leader (ballots.go).
-//     Test: TestAVoteBelongsToOneCandidacy.
-//   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such
-//     requests to start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
-//   - Raft ignores a heartbeat or a pre-vote request of term 0, so the transport uses both as dummy requests
-//     (elect.go). It sends such a heartbeat to its own raft, to wait until the main loop has finished its
-//     current work: the channel is unbuffered, so the send blocks until then. It sends such a pre-vote to a
-//     peer, to open a connection ahead of an election. Test: TestRaftIgnoresTermZero.
+//   - A node that knows a leader normally votes only for that leader. To recognize the leader, raft passes a vote
+//     request's Addr field through the transport's DecodePeer, and compares the result with the leader's address.
+//     The transport adds the candidate's identity to Addr, and relies on that call to remove the identity again.
+//     Otherwise the node would refuse to re-elect its own leader (ballots.go). Test:
+//     TestAVoteBelongsToOneCandidacy.
+//   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such requests to
+//     start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
+//   - Raft ignores a heartbeat or a pre-vote request of term 0, so the transport can use both as dummy requests
+//     (elect.go). It sends a dummy pre-vote to a peer to open a connection ahead of an election. It sends a dummy
+//     heartbeat to its own raft to wait for raft's main loop: the channel is unbuffered, so the send blocks until
+//     the loop has finished its current work. Test: TestRaftIgnoresTermZero.
 
 // The transport relies on the following behavior of hashicorp/raft to save messages, and to tell followers
 // how stale their state is. A change would not endanger the log.

@@ -69,11 +69,11 @@ func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 // MayCampaign reports whether this node may ask for votes. It may not in three cases:
 //
 //   - The node is not a voter in its latest member list.
-//   - A snapshot has emptied the log, but raft still counts the deleted entries. The node would claim a longer
-//     log than it has.
-//   - Electorate.Supports forbids the node to vote for itself. For example, a new node joins under the id n3,
-//     which a removed member used to have. While the new node replays the log, it sees old member lists in
-//     which n3 is a voter. That vote belonged to the removed member, so the new node must not use it.
+//   - The node has installed a snapshot and deleted its log, but raft still believes that the deleted entries
+//     exist. The node's vote requests would claim a longer log than it has.
+//   - Electorate.Supports forbids the node to vote for itself. For example, a new node joins under the id n3, which
+//     a removed member used to have. While the new node replays the log, it sees old member lists in which n3 is a
+//     voter. That vote belonged to the removed member, so the new node must not use it.
 func (t *Transport) MayCampaign() bool {
 	if !t.isVoter() {
 		return false
@@ -98,10 +98,11 @@ func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 			return false
 		}
 
-		// Give up if the term has changed: an election has then begun, and a second one would depose its
-		// winner. CurrentTerm is out of date while raft's main loop is still writing a new term to disk. So
-		// first send the main loop a dummy request (a heartbeat of term 0). The loop takes that request only
-		// when it has finished any such write.
+		// Give up if the term has changed: another election has then begun, and ours would depose its winner.
+		//
+		// CurrentTerm is out of date while raft's main loop is still writing a new term to disk. So before reading
+		// CurrentTerm, wait for the main loop by sending it a dummy request (a heartbeat of term 0). The loop takes
+		// that request only after it has finished any such write.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}

@@ -6,13 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file keeps a candidate from winning without a majority when its member list changes during an
-// election. Raft computes how many votes it needs before the pre-vote, but afterwards asks the voters of its
-// latest list (runCandidate in raft.go). For example, a candidate needs two votes of three, then receives a
-// list of five voters, and wins with two of five. A candidate can receive a new list in a snapshot. It can
-// also receive one in an append, if a delayed leadership transfer (TimeoutNow) started the election.
+// This file keeps a candidate from winning without a majority when its member list changes during an election. Raft
+// computes the number of votes that it needs only once, before the pre-vote. But it then requests votes from the
+// voters in its latest list (runCandidate in raft.go). For example, a candidate needs two votes of three, then
+// receives a list of five voters, and wins with two of five.
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
+//
+// A candidate can receive a new list in two ways. One is a snapshot. The other is an append from the leader, if a
+// delayed leadership transfer (TimeoutNow) has made the node a candidate.
 
 // A candidate that forfeits an election asks no other node for a vote, but raft may still count the
 // candidate's own vote. Could the candidate win with that vote alone? Only if the member list had a single
@@ -28,11 +30,11 @@ import (
 // the role and the term are settled.
 func (t *Transport) forfeitIfCandidate() {
 	if r := t.raft.Load(); r != nil && r.State() == raft.Candidate {
-		// Ask for no votes in the next term, because raft may have computed the majority from the old member
-		// list.
+		// Ask for no votes in the next term. Raft may already have computed how many votes it needs in that term,
+		// using the old member list.
 		//
-		// This may forfeit an election needlessly: the node may become a follower first, and campaign in that
-		// term only later. That costs one extra election, and is rare, because candidates seldom receive a
+		// This precaution is sometimes needless: the node may become a follower first, and compute the number anew
+		// when it campaigns later. That costs one extra election, and is rare, because candidates seldom receive a
 		// member list or a snapshot.
 		t.forfeited.Store(r.CurrentTerm() + 1)
 	}

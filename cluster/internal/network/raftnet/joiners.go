@@ -58,8 +58,9 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 // an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows raft
 // such a list with this node as a non-voter. The stored entries do not change.
 //
-// last is the position at which the node's log or snapshot ends. If [Electorate.Supports] lets the node vote
-// for itself at that position, the id really belongs to this node, and the wrapper hides nothing.
+// last is the position at which the node's log or snapshot ends. HideSoleVote asks [Electorate.Supports] whether
+// the node may vote for itself at that position. If it may, the log already assigns the id to this node and not to
+// an earlier member, so the wrapper hides nothing.
 //
 // Call the returned function once raft has started, to end the hiding. From then on, raft reads lists from
 // the log only to send them to followers, which must get them unchanged.
@@ -86,10 +87,10 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 // StoreLogs stores the entries, and keeps a follower from electing itself because of an old member list in
 // which it is the only voter.
 //
-// Such a list goes to disk unchanged, but StoreLogs modifies the entry that raft passed in, to make this node
-// a non-voter. This works because a follower's raft takes its new member list from that entry after StoreLogs
-// returns (appendEntries in raft.go). A leader's raft uses its own copy of the list instead, so the leader of
-// a real one-node cluster remains a voter.
+// StoreLogs writes such a list to disk unchanged. But it modifies the entry in raft's memory, so that this node is
+// a non-voter there. A follower's raft reads its new member list from that entry after StoreLogs returns
+// (appendEntries in raft.go), and so sees the modified list. A leader's raft uses its own copy of the list, so the
+// leader of a real one-node cluster remains a voter.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

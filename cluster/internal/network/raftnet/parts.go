@@ -15,12 +15,13 @@ const (
 	partsTime = 1 * time.Second // no part starts later, so that raft learns about the earlier ones
 )
 
-// raftBatch is the most entries that raft puts into an append. That is too few for a distant peer: with a
-// round trip of 150 ms, the peer would get 430 entries per second. Raising raft's limit would make raft read
-// more entries into memory at once, however large they are.
+// raftBatch is the most entries that raft puts into an append (AppendEntries request). That is too few for a
+// distant peer: with a round trip of 150 ms, the peer would get only 430 entries per second. kgs does not raise
+// raft's limit, because raft would then read more entries into memory at once, however large they are.
 //
-// So the transport adds entries to raft's appends itself, up to partBytes in all. It starts with raftBatch
-// entries per append, and doubles that number each time the peer accepts a full append within partsTime.
+// Instead, the transport itself adds entries to raft's appends, as long as an append stays within partBytes. It
+// starts with raftBatch entries per append, and doubles that number each time the peer accepts a full append within
+// partsTime.
 const raftBatch = 64
 
 // entryOverhead stands for what an entry costs besides its data, in memory and in the time to

@@ -20,11 +20,11 @@ import (
 // transport returns the answer that the follower gave on the pipeline. So raft still decides when an entry is
 // committed, and counts the leader toward the majority only after the leader's own write.
 //
-// Sending early is safe even if the leader never stores the entry, because the leader sends only its own new
-// entries early, and in order. For example, the leader sends entry 10 of term 3, and then crashes or fails to
-// write it. No different entry 10 of term 3 can ever exist: raft steps down after a failed write, and no node
-// leads twice in one term. A lost append does no harm either, because a follower refuses any append that
-// would leave a gap in its log.
+// Sending early is safe even if the leader never stores the entry. For example, the leader sends entry 10 of term
+// 3, and then crashes or fails to write it. Raft's safety requires only that no different entry 10 of term 3 ever
+// exists. None can: raft steps down after a failed write, no node leads twice in one term, and a pipeline carries
+// only the leader's own new entries, in order. A lost append does no harm either, because a follower refuses any
+// append that would leave a gap in its log.
 
 // tailBytes bounds the newest entries that are kept for pipelines. A peer that lags more is served
 // from the log; see extend.
@@ -138,11 +138,12 @@ func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
 	return p.batch
 }
 
-// windows returns how many appends may be in flight to the peer. loaded is the limit for appends that carry
-// entries, and empty is the limit for those that do not.
+// windows returns how many appends (AppendEntries requests) may be in flight to the peer. The result loaded is the
+// limit for appends with entries, and empty is the limit for appends without entries.
 //
-// Each append with entries costs the peer one disk sync. So loaded is larger if the peer can do more syncs in
-// one network round trip. Any further appends would only wait in the peer's queue.
+// The peer syncs its disk once for each append with entries. So loaded grows with the number of syncs that the peer
+// can do during one network round trip. Sending more appends than that would not help: they would only wait in the
+// peer's queue.
 func (ps *pipelines) windows(p *pipeline) (loaded, empty int) {
 	roundTrip := ps.t.RoundTrips.To(p.id)
 	loaded, empty = 1, 1

@@ -200,9 +200,9 @@ func (r waitingRequest) giveUp() {
 func (t *Transport) adjust(request any) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
-		// Keep raft from looking up entries that this node's snapshot has replaced. Raft would not find them
-		// in the log, and would reject the append. That happens right after a snapshot is installed, and when
-		// a leader resends entries that this node has already compacted.
+		// An append may refer to entries that this node's snapshot has replaced. That happens right after a
+		// snapshot is installed, and when a leader resends entries that this node has already compacted. Raft would
+		// look for these entries in the log, fail to find them, and reject the append.
 		//
 		// So remove those entries from the append, and set PrevLogEntry to 0, which turns off raft's check of
 		// the previous entry. That is safe, because the snapshot is committed, and raft still compares all

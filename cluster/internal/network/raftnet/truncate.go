@@ -96,10 +96,10 @@ func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 // installed returns the index and term of the last entry in this node's newest snapshot, or nil if there is no
 // snapshot.
 //
-// A half-installed snapshot counts as none. An installation has two steps, and can fail between them: first
-// the node loads the data and deletes its log, and then raft records the snapshot. If installed reported such
-// a snapshot, the node would refuse the leader's next attempt as redundant, and raft would keep looking for
-// the deleted log entries.
+// A half-installed snapshot counts as none. An installation has two steps: first the node loads the data and
+// deletes its log, and then raft records the snapshot. If the installation fails in between, raft keeps looking for
+// the deleted log entries, and the leader must send the snapshot again. If installed reported the half-installed
+// snapshot, the node would refuse that second attempt as redundant.
 func (t *Transport) installed() *raftlog.Position {
 	end, r := t.snapshot.Load(), t.raft.Load()
 	if end != nil && r != nil && r.AppliedIndex() < end.Index {

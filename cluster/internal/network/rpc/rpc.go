@@ -15,13 +15,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 )
 
-// The protocol. Calls are sent in frames of
+// On the wire, each request and each answer is one frame:
 //
 //	uint32 length of the rest | uint64 id | byte | payload
 //
-// All numbers are big-endian. In a request, the byte is the method, and the payload starts with
-// the milliseconds (uint32) until the caller's deadline. The answer has the id of the request,
-// and its byte is the status. Answers may arrive in any order.
+// All numbers are big-endian. In a request, the single byte is the method, and the payload starts with the
+// milliseconds (uint32) until the caller's deadline. In an answer, the id is that of the request, and the single
+// byte is the status. Answers may arrive in any order.
 
 const (
 	maxFrame     = 32 << 20 // longer frames are not sent; receiving one closes the connection
