@@ -14,9 +14,9 @@ import (
 )
 
 // A data directory keeps its identity in two files. NameFile has the ids of the node, the directory and the
-// cluster. historyFile adds what the node has learned since, such as the addresses of its peers. The second
-// file is needed because older releases rewrite NameFile, and drop the fields that they do not know. Both
-// files have the ids, so the node survives the loss of either.
+// cluster. historyFile has the same ids, so the node survives the loss of either file. historyFile also has what
+// the node learns over time, such as the addresses of its peers. That cannot go into NameFile, because older
+// releases rewrite NameFile, and drop the fields that they do not know.
 const (
 	NameFile    = "node.json"
 	historyFile = "history.json"

@@ -80,12 +80,12 @@ func (f *File) RecordAck(member *Hello, index uint64) {
 // maxHelloAge is the longest time from the making of a hello to its check.
 const maxHelloAge = 5 * time.Second
 
-// Progress returns what this node has recorded about a peer's progress, such as the highest committed log
-// index seen on that peer. The caller compares the result with the peer's handshake message, which is the
-// argument. If the message shows less progress than the record, the peer's data directory was rolled back to
-// an older copy.
+// Progress returns the furthest progress that this node has seen a peer make, such as the peer's highest committed
+// log index. The argument is the peer's handshake message, which the caller compares with the result. If the
+// message shows less progress than the result, the peer's data directory was rolled back to an older copy.
 //
-// The result is zero if this node has no record that it can fairly compare with the message.
+// The result is zero if this node has no record of the peer's data directory, or if the record may be newer than
+// the message.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -120,14 +120,14 @@ func (h *history) beginLineage(id uint64, r Recovery) {
 	}
 }
 
-// RecoveryRounds returns how many ranges of keys the next recovery of this node must skip, so that no key is
-// issued twice. The result is normally 1: a recovery makes this node the cluster's only member, and skips the
-// range of keys that the other members may have issued without this node's knowledge.
+// RecoveryRounds returns how many ranges of keys the next recovery of this node must skip, so that no key is issued
+// twice. A recovery makes this node the cluster's only member. The other members may have issued keys that this
+// node does not know of, so a recovery normally skips one range of keys, and the result is 1.
 //
-// The result is higher if this node has learned that the others carried on without it, and went through more
-// recoveries than it did. For example, n1 was never recovered, while n2 was recovered twice. n2 has skipped
-// ranges 1 and 2, and now issues keys from range 3. So on n1, RecoveryRounds returns 3, and the recovery
-// counts as three recoveries in Lineage.Count.
+// The result is higher if the other members carried on without this node, and this node has learned that they went
+// through more recoveries than it did. For example, n1 was never recovered, while n2 was recovered twice. n2 has
+// skipped ranges 1 and 2, and now issues keys from range 3. So n1 must skip three ranges, and its recovery counts
+// as three in Lineage.Count.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()

@@ -32,9 +32,11 @@ type plan struct {
 	Forced    bool `json:"forced,omitempty"`
 }
 
-// RequestRejoin records that, at its next start, the node must set its data aside and join the cluster again
-// as a new member. Normally the node refuses to join members that were rolled back to old copies of their
-// data, because it may have the only copy of later changes. If force is true, it joins them anyway.
+// RequestRejoin records that, at its next start, the node must set its data aside and join the cluster again as a
+// new member.
+//
+// If the other members were rolled back to old copies of their data, this node may have the only copy of the later
+// changes, and normally refuses to rejoin. With force, it rejoins anyway.
 func (f *File) RequestRejoin(force bool) error {
 	next, err := f.Successor()
 	if err != nil {

@@ -75,10 +75,10 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 // stateRow returns the state machine's record of a node id (nil if there is none), and the index and term of
 // the last applied entry. It reads both from one consistent view of the store.
 //
-// Two separate reads could pair a new record with an old index. For example, a new node reuses a removed
-// member's id, and joins at index 100. If it read its record after the join, but the index before, it would
-// tell its peers that it was a member at index 99. A peer whose log ends at 99 would mistake it for the
-// removed member, and refuse it.
+// Two separate reads could pair a new record with an old index. For example, this node reuses a removed member's
+// id, and joins at index 100. It reads the index 99 just before the join is applied, and its own record just after.
+// It then tells its peers that it was a member at index 99. But at index 99 the id still belonged to the removed
+// member, so a peer whose log ends there would refuse this node.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -96,12 +96,12 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the index and term of the last log entry that this node has applied. It returns zero if
-// this node's data directory has never been a member, according to the state machine. The node sends the
-// result in its handshakes, so that peers can tell a current or former member from a new node.
+// MemberAt returns the index and term of the last log entry that this node has applied, provided that the state
+// machine lists this node's data directory as a current or former member. Otherwise it returns zero. The node sends
+// the result in its handshakes, so that peers can tell a member from a new node.
 //
-// A removed member must not return zero. For example, n3 is removed, a new machine joins as n3, and then the
-// old n3 restarts. With zero, the old n3 would look like a new node that wants the id n3, and the peers would
+// Former members must count too. For example, n3 is removed, a new machine joins as n3, and then the old n3
+// restarts. If the old n3 sent zero, it would look like a new node that wants the id n3. The peers would then
 // wrongly advise the admin to replace the working n3.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	row, at, err := r.stateRow(name.Node)
@@ -146,22 +146,23 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// Do not vote while this node is so far behind that its log does not even say which data directory has
-	// its id. A joining node becomes a voter only after it has caught up. So this node is no voter yet, and
-	// the vote request must be meant for an earlier member with the same id. A candidate that runs an older
-	// release would count our vote as that member's.
+	// Do not vote if this node is joining, and is so far behind that its log has no record of its id. A joining
+	// node becomes a voter only after it has caught up, so this node is not a voter yet. The vote request must
+	// therefore be meant for an earlier member with the same id. A candidate that runs an older release would count
+	// this node's vote as that member's.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
 
-	// Vote only for a candidate whose log has everything that this node has applied. For example, entry 50
-	// removes n3, and at entry 60 this node joins under the same id. A candidate whose log ends at entry 40
-	// would count our vote as the old n3's. Once this node has applied entry 60, it refuses that candidate.
-	// Any log that reaches entry 60 has the removal, which was committed before the join was written.
+	// Vote only for a candidate whose log has everything that this node has applied. For example, entry 50 removes
+	// n3, and at entry 60 this node joins under the same id. A candidate whose log ends at entry 40 has missed the
+	// removal, and would count this node's vote as the old n3's. So once this node has applied entry 60, it refuses
+	// that candidate. A candidate whose log reaches entry 60 cannot have missed the removal, which was committed
+	// before entry 60 was written.
 	//
-	// The checks above do not cover this case. They ask whether our log gives us the id n3, but raft may be
-	// using an older member list, in which n3 still means the old n3. That can happen after a snapshot from
-	// an older release, or if uncommitted entries follow a snapshot.
+	// The checks above are not enough, because they only ask whether this node's log assigns the id n3 to this
+	// node. Raft may still be using an older member list, in which n3 means the old n3. That can happen after a
+	// snapshot from an older release, or if uncommitted entries follow a snapshot.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -178,15 +179,16 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns the position (index and term) of the last log entry that changed clients' data, for example
-// by creating a short link. stored considers this node's whole log, and applied only the entries that this
-// node has applied. Like Hello.Changed, the indexes leave out empty entries.
+// Changed returns the position (index and term) of the last log entry that changed clients' data, for example by
+// creating a short link. The result stored is the last such entry in this node's log, and applied is the last one
+// that this node has applied. Both indexes are reduced by the number of empty entries before them (see
+// Hello.Changed).
 //
-// The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a
-// peer on the other side has applied more than the node itself has stored.
+// The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a peer
+// on the other side has applied more than the node itself has stored.
 //
-// After a read error, stored is the highest possible value (UnknownChange), so this node never seems to be
-// behind its peer. applied is zero, so the peer never seems to be behind this node.
+// A read error must not make either side stop. So after such an error, stored is the highest possible value
+// (UnknownChange), and applied is zero.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

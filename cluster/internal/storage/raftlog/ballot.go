@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// ballot holds raft's term and vote for a log of format 3 (see layout.go). The ballot is stored as a single value
-// in raft-boltdb, because a vote must be stored entirely or not at all, and raft-boltdb writes only one key per
-// transaction. The value has a checksum, because bbolt does not checksum its data.
+// ballot holds raft's term and vote for a log of format 3 (see layout.go). The term and the vote must be stored
+// together or not at all, but raft-boltdb writes only one key per transaction. So the whole ballot is stored as a
+// single value. The value has a checksum, because bbolt does not checksum its data.
 type ballot struct {
 	Progress progress          // with this ballot; the first one has the number 0
 	Values   map[string][]byte // by raft's keys
@@ -88,9 +88,9 @@ func openBallots(path string, last *ballot) (*ballots, error) {
 	return b, nil
 }
 
-// set atomically stores the given values, such as raft's term and vote. With them it stores batch, the sequence
-// number of the latest write to the write-ahead log. If that log ends before this number at a later start, the node
-// knows that the log has lost entries.
+// set atomically stores the given values, such as raft's term and vote. It also stores batch, the sequence number
+// of the latest write to the write-ahead log. If a later start finds that the write-ahead log ends before that
+// write, the node knows that the log has lost entries.
 //
 // If no value changes, set writes nothing, because a bbolt commit costs two syncs. That case is common: raft stores
 // the same term again at its start, and when a candidate loses an election.

@@ -43,21 +43,22 @@ const (
 // it was before that write. Reads matter because a follower acknowledges entries that it finds in its log,
 // without storing them again. It must not find entries that will be rolled back.
 //
-// To roll back a plain append, guardedLog deletes the appended entries. A conflict is harder: the follower first
-// deletes the conflicting suffix of its log, and then stores the leader's entries in its place. If that store
-// fails, raft still believes that the suffix exists ("leaving r.getLastLog() in the wrong state", appendEntries in
-// raft.go). Raft then rejects every append until the process restarts, because it cannot find the previous entry to
-// compare (raft#612). If the node is elected, its log has a hole.
+// To roll back a plain append, guardedLog deletes the appended entries. A conflict with the leader's log is harder
+// to roll back, because the follower takes two steps: it deletes the conflicting suffix of its log, and then stores
+// the leader's entries in its place. If the second step fails, the suffix is gone, but raft still believes that it
+// exists ("leaving r.getLastLog() in the wrong state", appendEntries in raft.go). Raft then rejects every append
+// until the process restarts, because it cannot find the previous entry to compare (raft#612). If the node is
+// elected, its log has a hole.
 //
-// So guardedLog does not delete a suffix when raft asks for that, but as part of the StoreLogs call that always
-// follows. That call keeps a copy of the suffix, and a rollback puts the copy back.
+// So when raft asks to delete a suffix, guardedLog defers the deletion to the StoreLogs call that always follows.
+// That call keeps a copy of the suffix, and a rollback puts the copy back.
 //
 // Deferring the deletion is safe, because raft never acknowledges a deletion without the entries that follow. A
 // crash leaves the log with the old suffix, without the suffix, or with all of the new entries. Raft itself
 // passes through the same three states, because it deletes the old suffix before it stores anything.
 //
-// A write that fails within the deadline is rolled back too, because it may have taken effect. After a failed
-// sync, nothing more is written (boltLog).
+// A write that fails within the deadline is rolled back too, because it may have taken effect. But after a failed
+// sync, the log accepts no more writes at all (see boltLog).
 type guardedLog struct {
 	inner raft.LogStore
 	cfg   Config

@@ -20,7 +20,8 @@ type progress struct {
 }
 
 // lastWriteFile records the sequence numbers of the latest writes to the write-ahead log and to the ballot file
-// (term and vote). With these numbers, the node can tell damage from a crash.
+// (term and vote). With these numbers, the node can tell a write that was damaged later from one that a crash
+// interrupted.
 //
 // For example, the log's last readable write has the number 41. If this file says 42, then write 42 was complete
 // once, and the log is damaged. Without this file, the node would assume that a crash had interrupted write 42, or

@@ -16,8 +16,9 @@ import (
 //     configuration in memory (appendEntries in raft.go). If it then fails to store the leader's entries,
 //     guardedLog puts the deleted entries back, including the change.
 //
-// Such a node could elect a leader without a real majority, or miss a real one. So it accepts
-// no more entries, and the process exits. The next process reads the configuration from the log.
+// Such a node would count votes with the wrong member list. It could win an election without a real majority, or
+// lose one although it has a majority. So the node accepts no more entries, and the process exits. The next process
+// reads the configuration from the log.
 
 // mustStore reports whether raft's configuration will differ from its log unless a store that
 // begins with this entry succeeds.

@@ -30,9 +30,9 @@ func IsUnset(err error) bool { return err != nil && err.Error() == "not found" }
 // an older vote (raft#661). If that candidate then asked for a vote in the new term, raft would treat the request
 // as a retry, and grant the vote without checking the candidate's log.
 //
-// So voteStore writes the candidate first. A crash then leaves the new candidate with the old term, which is
-// harmless: before raft votes in a term, it has stored that term as its current one, and never again grants a
-// vote in an older term.
+// So voteStore writes the candidate first. A crash in between then leaves the new candidate with the term of the
+// older vote. That is harmless, because raft never grants a vote in that older term again: it stored the new term
+// as its current term before it began to vote.
 //
 // A log of format 2 or 3 stores both values in one write.
 type voteStore struct {
@@ -45,10 +45,10 @@ type voteStore struct {
 // SetUint64 stores a number. Two keys get special treatment:
 //
 //   - The term of a vote (VoteTermKey) is only kept in memory here. It is stored later, with the vote's candidate.
-//   - When a candidate stores a new current term (CurrentTermKey), SetUint64 adds the node's vote for itself to the
-//     same write. That saves a write, which could delay the vote requests to the other nodes. It is correct because
-//     a candidate stores a term only to begin an election, and always votes for itself next (electSelf in raft.go).
-//     Raft's own write of that vote then changes nothing.
+//   - When a candidate stores a new current term (CurrentTermKey), SetUint64 stores the node's vote for itself in
+//     the same write. A separate write for the vote would delay the vote requests to the other nodes. Storing the
+//     vote early is correct, because a candidate stores a term only to begin an election, and always votes for
+//     itself next (electSelf in raft.go). When raft then stores that vote, nothing changes.
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	if bytes.Equal(key, VoteTermKey) {
 		s.term = value

@@ -131,9 +131,9 @@ func (w *stallWatch) during() (over func()) {
 	}
 }
 
-// guardedStable is a raft.StableStore, for the term and the vote, that reports when a write stalls. Unlike writes
-// to the log, these writes have no deadline: raft panics if one fails, and a vote must not be granted before it
-// is on disk. Only followers and candidates make such writes.
+// guardedStable wraps the store for raft's term and vote, and reports when a write to it stalls. Unlike writes to
+// the log, these writes have no deadline, for two reasons: raft panics if one of them fails, and a vote must not be
+// granted before it is on disk. Only followers and candidates make such writes.
 //
 // If a write fails, the node stops and reports why. Returning the error would make raft panic, so guardedStable
 // ends raft's main goroutine with runtime.Goexit instead.

@@ -14,20 +14,20 @@ import (
 )
 
 // This file handles the log entries that follow a gap, which is a range of unreadable entries. Replaying them is
-// risky, because the keys that an entry takes can depend on all earlier entries, including the lost ones. So the
-// repair marks the entries after a gap. For a marked entry, the state machine trusts only the keys that the entry
-// names explicitly. Package keytable explains that rule.
+// risky. Many commands only say how many keys to take, and which keys they get depends on all earlier entries,
+// including the lost ones. So the repair marks the entries after a gap. For a marked entry, the state machine
+// trusts only the keys that the entry names explicitly. Package keytable explains that rule.
 //
 // The log has commands, but not their results. So a command that was originally refused, because of an entry that
 // is now lost, could succeed in the replay. The repair drops such a command if a later command shows that it was
-// refused (see dropOutbidLinks). Some results still change:
+// refused (see dropOutbidLinks). Even so, the replay can differ from the original run:
 //
-//   - A lost entry gave Ann the alias "sale", as a link or as a key, and Bob's later request for "sale" was
-//     refused. After the repair, Bob has the link.
+//   - A lost entry gave the name "sale" to Ann, as a link or as a key, and Bob's later request for the alias "sale"
+//     was refused. After the repair, Bob has the link.
 //   - A lost entry created a link, and the log also has a retry of that request. After the repair, the retry
 //     creates the link under a different key, which another caller may hold.
-//   - Later batches of voucher codes are lost, because the log records only the size of a batch, and its codes
-//     depend on the entries before it.
+//   - The batches of voucher codes that were issued after the gap are lost. The log records only the size of a
+//     batch, and its codes depend on the entries before it.
 
 // Gap is a range of log entries that cannot be read.
 type Gap struct {
@@ -157,10 +157,11 @@ func (t tail) dropOutbidLinks() {
 // sets LeaseLost on the commands that create these links, so that the state machine accepts the key without a
 // lease.
 //
-// A caller can create a link with a key that it took earlier. If the command has no receipt (a signed proof of
-// that), the state machine needs the key's lease. If no readable entry has that lease, either the lease is lost, or
-// the caller guessed the key and was refused. To decide, markLostLeases replays the whole log as a dry run. If no
-// link has the key afterwards, markLostLeases assumes a lost lease, and marks the command.
+// This concerns links under a key that the client took earlier, if the command has no receipt (a signed proof that
+// the client took the key). The state machine then accepts the link only if the key was leased. markLostLeases
+// replays the whole log as a dry run, and looks for such commands whose key ends up without a link. Either the
+// key's lease is lost, or the client guessed the key and was refused originally too. markLostLeases cannot tell
+// which, so it assumes a lost lease, and marks the command.
 func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
 	isUnproven := func(c *pb.Command) bool {
 		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0

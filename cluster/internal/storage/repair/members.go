@@ -12,14 +12,15 @@ import (
 )
 
 // members reconstructs the member list of a node whose latest raft configuration may be lost. It starts from the
-// newest configuration that is still readable, and corrects that list with the state's table of nodes. It adds each
-// node that the table lists as present, and drops each node that the table marks as removed.
+// newest configuration that is still readable. It then corrects that list with the state machine's table of nodes:
+// it adds each node that the table lists as present, and drops each node that the table marks as removed.
 //
 // A row of the table is ignored if the configuration is newer. For example, if the state has applied the log only
 // up to index 50, and the configuration is from entry 60, the configuration wins.
 //
-// The result may include a node that is not a member. A joining node gets its row before it enters the
-// configuration, and a leaving node is marked as removed only after it has left the configuration.
+// The result may include a node that is not a member, because the table is not updated at the same moment as the
+// configuration. A joining node gets its row before it enters the configuration, and a leaving node is marked as
+// removed only after it has left the configuration.
 type members struct {
 	config raft.Configuration
 	index  uint64 // of config

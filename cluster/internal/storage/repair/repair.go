@@ -271,9 +271,10 @@ func (p *Plan) Only() *pb.Node {
 // ReplaceMetadata writes a new metadata file for the node's snapshot if the old file is lost, and reports whether
 // it did so. It does nothing if the cluster has other members.
 //
-// Raft cannot start if entries are missing between its newest snapshot and its log. For example, the log begins at
-// entry 401, and the metadata of the snapshot at 500 is lost, so raft misses the entries 1 to 400. If the state has
-// applied these entries, no data is missing, and new metadata at the state's index is enough.
+// Without the metadata, raft does not know of the snapshot, and cannot start if the log's first entries were
+// compacted. For example, the log begins at entry 401, and the metadata of the snapshot at 500 is lost, so raft
+// misses the entries 1 to 400. But if the node's state has applied these entries, no data is missing. It is then
+// enough to write new metadata for the index that the state has reached.
 func ReplaceMetadata(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

@@ -153,17 +153,19 @@ func (l *Log) follows(b *batch) error {
 	return nil
 }
 
-// endAt sets the end of the log while the log is being opened. data is the content of the last segment s, and
+// endAt sets the end of the log while the log is being opened. s is the last segment, data is its content, and
 // data[from:to] is its last intact batch.
 //
-// Any bytes after that batch are normally a write that a crash interrupted. But if batch 7 is intact, batch 8 is
-// unreadable, and batch 9 follows, then batch 8 was complete once, and endAt returns ErrDamaged.
+// Any bytes after that batch normally come from a write that a crash interrupted. But that cannot be so if a later
+// batch follows. For example, if batch 7 is intact, batch 8 is unreadable, and batch 9 follows, then batch 8 was
+// complete once. endAt then returns ErrDamaged.
 //
 // endAt writes and syncs the last intact batch again. That batch may be only in the page cache, because the
 // previous process may have exited before its sync, or the sync may have failed.
 //
-// endAt does not erase the bytes of an interrupted write; the log's next write does. The caller may still learn
-// from other files that the write was complete and is damaged, and must then be able to refuse the log unchanged.
+// endAt leaves the bytes of an interrupted write in place, and the log's next write erases them. The reason is that
+// other files may yet show that the write was complete, and was damaged later. The caller then refuses the log,
+// which must still be unchanged.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]
