@@ -15,11 +15,12 @@ import (
 // adviceWait limits how long the advice on a receipt can delay keys that are already taken.
 const adviceWait = time.Second
 
-// adviseOnReceipt says in a header whether the caller needs the receipt to create links under the keys. It sets no
-// header if it cannot tell in time.
+// adviseOnReceipt sets a response header that says whether the client must present the receipt (the proof that it
+// took the keys) to create links under these keys. It sets no header if it cannot find that out in time.
 //
-// The read is linearizable, because a lagging node may not know yet that the key space requires receipts. That is
-// slower than taking keys, so only a request that asks for the advice gets it.
+// adviseOnReceipt reads the key space's settings with a linearizable read, because a lagging node may not know yet
+// that the key space requires receipts. That read is slower than taking the keys, so the header is set only if the
+// request asks for it.
 func (h *Handler) adviseOnReceipt(ctx context.Context, c echo.Context, taken cluster.Keys) {
 	ctx, cancel := context.WithTimeout(ctx, adviceWait)
 	defer cancel()

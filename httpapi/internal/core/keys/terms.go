@@ -24,9 +24,10 @@ type termFields struct {
 
 // parse validates the terms of new voucher codes: their label, number of uses, start and expiry.
 //
-// parse does not refuse an expiry in the past; the state machine does. That matters for retries. Suppose that
-// a request issues codes that expire at 12:00, and the client retries it at 12:01 with the same idempotency
-// key. The retry must reach the state machine to get the original response.
+// parse accepts an expiry in the past, and leaves it to the state machine to refuse one. Otherwise a retry could
+// fail although its first attempt succeeded. For example, a request issues codes that expire at 12:00, and the
+// client retries it at 12:01 with the same idempotency key. The retry must reach the state machine to get the
+// original response.
 func (f termFields) parse() (cluster.CodeTerms, error) {
 	var none cluster.CodeTerms
 	if f.uses != nil && (*f.uses < 1 || *f.uses > fsm.MaxUses) {
