@@ -21,9 +21,12 @@ type ClockSet struct {
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the leader's time, after a leader with a fast clock had moved it ahead.
-// The leader's time may be wrong too, so the caller confirms it: now is the caller's own time, and SetClock fails
-// unless the two times are close.
+// SetClock repairs the cluster's clock, which is the latest timestamp in the log. That clock normally never goes
+// back, so it stays ahead if a leader once wrote a time in the future. SetClock sets it back to the current
+// leader's time.
+//
+// The current leader's time may be wrong too. So the caller passes its own time as now, and SetClock fails unless
+// the two times are close.
 //
 // SetClock also corrects the timestamps that were written while the cluster's clock was ahead. That may take
 // several calls, because each call corrects only as many as its deadline allows. Pass "" as from in the first

@@ -68,8 +68,8 @@
 //
 // Safety does not depend on a node's view of the cluster being up to date:
 //
-//   - A key is in used_keys before it is in a buffer, so two nodes that both believe they lead
-//     still issue different keys.
+//   - A leader gets keys for its buffer only through a committed log entry, which moves them to used_keys. So two
+//     nodes that both believe they lead still have different keys in their buffers.
 //   - A write that may have reached the log is never reported as failed. It is retried with its
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
 //   - A node that has lost its data directory has forgotten its votes and its log, so it may not vote as the member
@@ -85,9 +85,10 @@
 //
 // # Design decisions
 //
-//   - To recognize a retry, the state machine must remember the answer to each command. So a node numbers its
-//     commands within a session, and each command also says below which number the node has received all answers.
-//     The state machine forgets those answers, and so remembers only commands in flight, not minutes of traffic.
+//   - To recognize a retry, the state machine must remember the answer to each command. To keep that memory small,
+//     a node numbers its commands within a session, and each command also acknowledges earlier answers. For
+//     example, command 10 may say that the node has received all answers up to number 7. The state machine then
+//     forgets those answers, and so remembers only the commands in flight.
 //   - Keys taken with an Idempotency-Key do not come from the buffer. They are leased in the
 //     log entry that stores the answer.
 //   - A node acknowledges a write only after it has applied the write itself, so that the client's next read sees

@@ -54,8 +54,9 @@ func (n *Node) startRaft() error {
 	// while the node catches up, because it replays old member lists in which its id is a voter. Restrict keeps the
 	// node from granting such votes to other nodes.
 	//
-	// If an old list has that id as its only voter, the node could also elect itself, without any request that
-	// Restrict sees. So HideSoleVote makes the node a non-voter in such a list when raft reads it.
+	// That is not enough if an old list has this id as its only voter. The node could then elect itself without
+	// sending or receiving a vote request. So HideSoleVote changes such a list when raft reads it, and shows the
+	// node as a non-voter.
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,
@@ -178,8 +179,8 @@ func (n *Node) raftSnapshots() raft.SnapshotStore {
 // node must not vote in these cases:
 //
 //   - The candidate lacks entries that this node has applied.
-//   - This node has joined under the id of an earlier member, and has not caught up far enough to see that member
-//     replaced. The vote would count as the earlier member's.
+//   - This node reuses the id of a removed member, and has not yet caught up to the log entry that gives it this
+//     id. The candidate would count the vote as the removed member's.
 func (n *Node) supportsCandidate(last raftlog.Position) bool {
 	joins := len(n.cfg.Join) > 0
 	return n.roster.Supports(n.dir.ID, joins, last)

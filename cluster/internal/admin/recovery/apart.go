@@ -28,11 +28,14 @@ import (
 //   - If the leader has a different entry at the index of a committed entry of the old log, the node has served
 //     apart, and reports.
 //
-// The first rule assumes that the old log does not mix entries from both sides of a split brain. To keep the sides
-// from mixing, a node stops before a leader overwrites an entry that the node has applied (raftnet/fork.go). But if
-// both sides have elected a leader in the same term, raft cannot tell their entries apart, and appends one side's
-// entries to the other's. The node's state then differs from the leader's, so a node with a diverged state always
-// reports. One case remains undetected: a leader's snapshot can replace the other side's entries.
+// The first rule is only valid if the old log does not mix entries from both sides of a split brain. Normally the
+// sides cannot mix, because a node stops before a leader overwrites an entry that the node has applied
+// (raftnet/fork.go).
+//
+// The exception is a split in which both sides elected a leader in the same term. Raft identifies an entry by its
+// index and term, so it sees no conflict, and appends one side's entries to the other's. Such a node ends up with a
+// different state than the leader. For that reason, a node whose state has diverged always reports. This check
+// misses one case: a snapshot from the leader may already have replaced the mixed state.
 //
 // Sometimes neither rule applies: the leader has truncated that part of its log, or the old log's last entries may
 // never have been committed. The node then reports in these cases:
@@ -43,19 +46,20 @@ import (
 //     their own. That holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of
 //     three.
 //
-// So a node that was started from a stale copy may report although it never served. That cannot be avoided, because
-// its terms and its member list do not prove that it has nothing to report. After a majority was rolled back, an
-// intact follower can look just the same, and only that follower knows the keys that were issued before the
-// rollback.
+// Under these rules, a node that was started from a stale copy may report although it never served. That cannot be
+// avoided, because the node may look exactly like one that must report. Suppose that a majority was rolled back,
+// and one follower stayed intact. That follower can have the same terms and member list as a stale copy, but it
+// alone knows the keys that were issued before the rollback.
 //
 // Here is an example of a needless report. A caller takes 50,000 keys, an admin takes a snapshot of a follower's
 // VM, and the caller returns the keys. If the follower later rejoins from that snapshot and reports, the cluster
 // can burn all 50,000.
 //
 // In one rare case, a needless report also makes the cluster suspend the redemption of voucher codes. A report
-// lists only the newest 10,000 redemptions. Suppose that the cluster once lost more than 10,000 redemptions, and an
-// admin redeemed these codes again. The new redemptions have other timestamps than the reported ones. So the
-// cluster finds no match in the report, and assumes that it also lacks older redemptions (codes.Reader.Lacks).
+// lists only the newest 10,000 redemptions. If the cluster has none of these, it assumes that it lacks older
+// redemptions too (codes.Reader.Lacks). That assumption is wrong if the cluster once lost more than 10,000
+// redemptions and an admin repeated them all: the repeated redemptions have new timestamps, and so do not match the
+// report.
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

@@ -22,9 +22,9 @@ func (s *Stopped) DeclareCopy() (cluster string) {
 // node's address, and checks whether the original node answers there. If the answering node requires TLS, IsCopy
 // can only check that its certificate has the same node id.
 //
-// IsCopy dials even if the node already found the original running at its last start, because the original may have
-// been lost since. Recovering from this directory is then a real disaster recovery. Unlike the recovery of a mere
-// copy, it must stop small key spaces from issuing keys until an admin resumes them (see Recover).
+// IsCopy always dials, even if the directory was already found to be a copy when it was last started. The original
+// may have been lost since then, and the copy may be all that is left. Recovering it is then a real disaster
+// recovery, which must suspend the small key spaces (see Recover).
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })

@@ -40,8 +40,8 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 // isOutvoted ignores the record in two cases:
 //
 //   - The log has an entry of a later term, which shows that the cluster has worked since.
-//   - This node's state differs from the leader's too. The node may have written the record just before it noticed
-//     its own difference.
+//   - This node has also found that its state differs from the leader's. It may have written the record just before
+//     it stopped like the other voters.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

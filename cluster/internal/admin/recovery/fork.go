@@ -21,14 +21,15 @@ import (
 // knows. Callers may have given some of these keys back for reuse, and burning them would waste them.
 //
 // To find the fork, the node sends the cluster a sample of its leases. If the cluster has one of these leases, both
-// sides have applied that log entry and all earlier entries, so the fork is later. (The log index of the recovery
-// that split the cluster cannot replace this test. The node may have been restarted from a stale copy, and then
+// sides have applied that log entry and all earlier entries, so the fork is later. (It would be simpler to assume
+// that the fork is at the recovery that split the cluster. But a node that was restarted from a stale copy has
 // forked earlier.)
 //
-// This test is wrong if both sides write identical leases by chance. That is possible while the replicated clock is
-// ahead of the real time, because all entries then get the same timestamp. For example, a node and its stale copy
-// both lease from key number 1,000 in entry 20, with the same timestamp. The report then leaves that lease out.
-// Identical leases are unlikely, because a leader starts its first lease at a random place.
+// The test can be fooled if both sides write an identical lease after the fork. That lease then seems to be from
+// before the fork, and is wrongly left out of the report. Normally, the timestamps of the two leases differ. But
+// timestamps never go back, so after a leader has written a time in the future, all entries get that same time.
+// Even then identical leases are unlikely, because each leader starts its first lease at a random key (except in
+// tests with Config.NoJumps).
 //
 // Some leases from before the fork must be reported anyway. For example, a caller takes keys with an idempotency
 // key before the fork, and later returns them to the cluster. A stale copy still has the stored answer, and hands
@@ -59,9 +60,10 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
 }
 
-// findReplays returns a function that reports whether this node may have handed out an old lease (a batch of
-// reserved keys) again after its log split from the cluster's (the fork). That happens if a client retries a
-// request with an idempotency key, and the node replays its stored answer.
+// findReplays finds the leases (batches of reserved keys) that this node may have handed out a second time. That
+// happens if a client retries a request with an idempotency key, and the node replays its stored answer. Only
+// replays after the fork matter, which is the point where the node's log split from the cluster's. The returned
+// function reports whether a given lease may have been replayed.
 //
 // A replay is possible only if both of these hold:
 //

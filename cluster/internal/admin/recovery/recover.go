@@ -27,8 +27,9 @@ import (
 // recording it in the identity file. But if Recover was repairing damage or recovering a copy, the admin must run
 // it again.
 //
-// floors may give a floor for each key space: a position (key number) below which all unused keys are burned. A
-// floor also makes this node win a later split brain: if the removed nodes run again and meet this node, they stop.
+// floors may give a floor for each key space: a position (key number) below which all unused keys are burned.
+// Giving a floor has a second effect. If the removed nodes later run again and meet this node, one side must stop.
+// With a floor, this node wins, and the removed nodes stop.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member, has lost no entry, and
 // gets no floor, that repair is all that Recover does.
@@ -161,8 +162,9 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 	return nil
 }
 
-// recoveryEntry returns the encoded log entry with the command RecoverCluster. It first applies the log to the
-// state, because the entry must contain the state's index and hash.
+// recoveryEntry returns the encoded log entry with the command RecoverCluster. Like a leader's entries, the entry
+// carries a log index and the hash of the state at that index. To get these, recoveryEntry first applies the log to
+// the state.
 //
 // RecoverCluster also upgrades the cluster to this release's command set (the version of the log's commands). An
 // older release does not know the steps of that upgrade, and must not apply the entry. So the entry names the new

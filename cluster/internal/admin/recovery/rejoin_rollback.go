@@ -13,9 +13,9 @@ import (
 // the faulty node. If an admin now let n3 rejoin, that would discard the only good copy of the data. So a node that
 // rejoins first checks its peers against what it remembers of them, and refuses a stale copy.
 //
-// The node skips this check if the admin used --force. A fenced node, whose data directory is marked as unfit to
-// run, skips the check too. Such a node may be the loser of a split brain, for example, so its records prove
-// nothing about its peers.
+// The node skips this check if the admin used --force. It also skips the check if its own data directory is marked
+// as unfit to run (fenced), for example because it lost a split brain. What such a node remembers of its peers
+// cannot be trusted.
 
 // viewOf returns what the node knows about a peer's data directory. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.

@@ -11,9 +11,11 @@
 // up to 10 minutes for a follower that is slow but makes progress.
 //
 // While a node builds the new state, it remembers each row that clients change, so that it can copy these changes
-// into the new state. If clients create about a million links meanwhile, the node may have to start over. A node
-// that is not ready when it applies the switch builds the whole state at that moment, and writes stall for that
-// long.
+// into the new state. That memory is limited: if clients create about a million links meanwhile, the node may have
+// to start over.
+//
+// A node may reach the log entry with the switch before its new state is ready. It then builds the whole state
+// while it applies that entry, and writes stall until it has finished.
 package restore
 
 import (

@@ -46,9 +46,9 @@ import (
 //
 // The token in admin.token is never proposed again, because it may have been revoked.
 //
-// The operator can withdraw a request by removing admin.token.request. If there is neither admin.token.new nor a
-// new admin.token afterwards, the request certainly creates no token. That holds because the node first writes
-// admin.token.new, then checks that the request is still there, and only then proposes the token.
+// The operator can withdraw a request by removing admin.token.request. The withdrawal has certainly worked if the
+// operator then finds neither admin.token.new nor a new admin.token. That holds because of the order of the node's
+// steps: it writes admin.token.new, checks that the request is still there, and only then proposes the token.
 //
 // If the cluster has reached its limit of tokens, the node explains that in the file admin.token.refusal.
 const (
@@ -196,9 +196,11 @@ func createAdminToken(text string) *pb.Command {
 	return Create(text, &pb.CreateToken{Role: pb.Role_ADMIN, Name: adminTokenName})
 }
 
-// createRequested creates the admin token that the operator has requested. If the cluster already has
-// fsm.MaxTokens tokens, the operator cannot revoke one to make room, for lack of an admin token. So the operator
-// can name a token in the request file, and createRequested revokes that token first.
+// createRequested creates the admin token that the operator has requested.
+//
+// That fails if the cluster already has fsm.MaxTokens tokens. The operator has no admin token, and so cannot revoke
+// a token through the API to make room. Instead, the operator can name a token in the request file, and
+// createRequested revokes that token first.
 func (a Admin) createRequested(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()

@@ -67,8 +67,9 @@ func (c *Checker) AuthenticateChange(ctx context.Context, token string) (fsm.Bea
 // The cluster may have begun to require tokens while this node was down. So after the node's start, a write waits
 // until the node has caught up with the leader. A read normally waits only briefly (awaitRecent).
 //
-// Catching up once is enough. While this node runs without requiring tokens, the cluster cannot begin to require
-// them, because that takes the setting on every member.
+// Catching up once is enough. The cluster only begins to require tokens when all members run with --auth on. If
+// this node runs without that flag, the cluster cannot make the change until the node restarts. If it runs with the
+// flag, it requires tokens anyway.
 func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if c.KnownRequired() {
 		return true, nil

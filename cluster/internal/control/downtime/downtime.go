@@ -54,9 +54,12 @@ func NewProcess(limit time.Duration, now func() time.Time) Process {
 // NewLeader returns the facts that a new leader puts into its first log entry: when its process started, and its
 // limit for a downtime. The state machine uses them to detect that the cluster was down.
 //
-// A start time that is too late could pause the cluster needlessly. So NewLeader determines the time in two ways,
-// and takes the earlier result. The wall clock's reading at the start is too late if that clock was ahead. The
-// current time minus the uptime is too late if the machine was suspended, which stops the monotonic clock.
+// A start time that is too late makes the downtime look longer, and could pause the cluster needlessly. So
+// NewLeader determines the start time in two ways, and takes the earlier result:
+//
+//   - The wall clock's reading when the process started. This is too late if the clock was ahead at that time.
+//   - The current time minus the process's uptime. This is too late if the machine was suspended, because the
+//     uptime does not count the suspension.
 func (p Process) NewLeader() *pb.NewLeader {
 	byUptime := p.now().Add(-time.Since(p.started)).UnixMilli()
 	return &pb.NewLeader{Started: min(p.startedByNow, byUptime), MaxDowntime: p.limit}

@@ -259,9 +259,9 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (t
 // agreeing collects the voters' answers to the question whether the leader is gone, and returns the voters that say
 // yes. waiting is the number of answers to expect.
 //
-// Once a majority has said yes, agreeing still waits for the remaining answers, for at most the duration
-// stragglers. The reason is that each node derives the order of the candidates from the answers. If two nodes had
-// different answers, both might campaign first, and split the vote.
+// Once a majority has said yes, agreeing still waits briefly for the remaining answers; the parameter stragglers
+// limits that wait. Each node uses the answers to decide in which order the voters campaign. If two nodes had
+// collected different answers, each might think that it goes first, and they would split the vote.
 func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {
@@ -300,9 +300,9 @@ func (d *Detector) turnAmong(agree []survivor) (turn int, fit bool) {
 // verdict returns this node's answer to a voter that asks whether the leader is gone. The answer also says where
 // this node's log ends, and the voters use that to decide who campaigns first.
 //
-// After verdict has answered that the leader is gone, it gives every voter that same answer for the duration
-// evidenceAge, even if this node's log grows meanwhile. Otherwise two voters could rank the candidates differently
-// and split the vote.
+// Once verdict has answered that the leader is gone, it stores the answer and repeats it for a while (evidenceAge),
+// even if this node's log grows meanwhile. If two voters saw different ends of the log, they could disagree about
+// who campaigns first, and split the vote.
 func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneResponse {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -336,8 +336,9 @@ func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.Gone
 }
 
 // isReplacing reports whether this node has recently found the given leader gone, and the election of a successor
-// has begun. The node must then keep answering that the leader is gone. Otherwise a voter that asks late would
-// leave this node out of the order of candidates, and would campaign at the same time.
+// has begun. The node must then keep answering that the leader is gone. Voters campaign in turn, and only those
+// that found the leader gone get a turn. So if this node changed its answer, a voter that asks late would not wait
+// for this node's turn, and both could campaign at once.
 func (d *Detector) isReplacing(leader forward.Ref) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -105,10 +105,10 @@ func (d *Disks) CheckSpace() error {
 
 // Admit returns an error if the disks are too full for a call to be written to the log.
 //
-// As long as this node's log can store an entry at all, Admit accepts calls that return keys, abort
-// a restore or drop expired records. It also accepts the empty entries that an idle leader writes.
-// Without these, the log would get no entry while the disks are full, and after a restart the
-// cluster would mistake that time for a long downtime.
+// Some calls are accepted as long as this node's log can store an entry at all: those that return keys, abort a
+// restore or drop expired records, and the empty entries that an idle leader writes. The empty entries show that
+// the cluster is running. Without them, the log would have a gap in time while the disks are full, and after a
+// restart the cluster would mistake that gap for a long downtime.
 func (d *Disks) Admit(c *propose.Call) error {
 	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() || c.DropsRecords() || c.KeepsAlive() {
 		return err

@@ -32,8 +32,8 @@ const (
 // after four failures in a row, which takes up to 10 s, and as open again after one success. While the port is
 // closed, the cluster's status shows the member as unhealthy, unless only read replicas fail to connect.
 //
-// The handshakes with which package lifecycle probes the members cannot replace this check. An idle cluster makes
-// no such handshakes, and a handshake also fails if the member is only busy.
+// Package lifecycle opens new connections too, for its handshakes with the members, but those cannot replace this
+// check. An idle cluster makes no such handshakes, and a handshake also fails if the member is merely busy.
 type Ports struct {
 	Self   raft.ServerID
 	Peers  *peers.Poller

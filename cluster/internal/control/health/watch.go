@@ -69,8 +69,8 @@ func (m *Monitor) CommitStall() time.Duration {
 // catch up, and serves redirects from the state on its disk, because it may be the only node that is still running.
 //
 // watchStart does not set m.stranded if the cluster may be working without this node, for example because the
-// node's own settings are wrong. The node would then look ready, and a rolling update would go on to stop the next
-// node.
+// node's own settings are wrong. A stranded node reports that it is ready. So a rolling update would take the
+// misconfigured node for healthy, and go on to stop the next node.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	// Such a node cannot redirect, with or without a majority.
 	if why := m.whyUnmigrated(); why != "" {

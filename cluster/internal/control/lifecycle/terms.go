@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// waitsForInit is a suffix for the list of initial nodes, which all founders of a cluster compare; see
-// FoundingTerms. A node adds the suffix if the new cluster must issue no keys until an admin initializes it.
+// waitsForInit marks a new cluster that must issue no keys until an admin initializes it. The initial nodes found a
+// cluster only if they all have the same list of initial nodes. A node appends waitsForInit to its list, so the
+// nodes must agree on this setting too; see FoundingTerms.
 //
 // The text never changes, because nodes of 0.14.0 compare it too.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"

@@ -21,9 +21,9 @@ import (
 // its own, before its first membership change and every five seconds. In addition, a node refuses a snapshot whose
 // list is older than a list that the node knows to be committed.
 //
-// To correct a follower, the leader writes its own list to the log again, because raft adopts every list that it
-// stores. If the leader finds that its own list is the wrong one, it must not write that list. It stops instead,
-// and the next leader corrects that node.
+// To correct a follower, the leader appends its own list to the log again. That works because raft adopts every
+// list that is appended to its log. If the leader finds that its own list is the wrong one, it stops instead, and
+// the next leader corrects it in the same way.
 
 // listTick is how often the leader compares the member lists.
 const listTick = 5 * time.Second

@@ -43,9 +43,11 @@ func (m *Manager) Remove(ctx context.Context, id string, force bool) error {
 	return err
 }
 
-// remove removes a node if a healthy majority remains, or if forced. To remove the leader, it
-// first transfers leadership and returns ErrNotLeader, so that the caller retries at the new
-// leader.
+// remove removes a node from the cluster. It refuses if no healthy majority would remain, unless the removal is
+// forced.
+//
+// The leader does not remove itself. Instead, it transfers leadership and returns ErrNotLeader, so that the caller
+// retries at the new leader.
 func (m *Manager) remove(ctx context.Context, r removal) error {
 	itself := false
 	err := m.changeAlone(ctx, func() (func(uint64) error, error) {

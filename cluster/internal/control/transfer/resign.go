@@ -26,8 +26,8 @@ import (
 //   - Its disk is slow, and a majority has disks that are ten times as fast: 2.5 s, plus the election.
 //   - A write to its log hangs: 6 s, because the leader steps down after 5 s.
 //   - It stops applying log entries, or cannot replicate them to a majority: 6 to 10 s.
-//   - A majority of the voters cannot forward requests to it, over either new or existing connections: 5 to
-//     10 s, and only for writes that are sent to a follower.
+//   - A majority of the voters cannot forward requests to it, over either new or existing connections: 5 to 10 s.
+//     Writes that clients send directly to the leader do not pause.
 
 const (
 	// A leader may be stuck for the longer of these two, and slow for half as long.

@@ -116,9 +116,9 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 // transfer gives the unissued keys in the leader's buffer back to the cluster, and then transfers leadership to the
 // given voter. It skips the second step if the caller has given up in the meantime.
 //
-// If raft reports that the transfer failed, raft may still have told the other voter to start an election. So
-// transfer first checks that this node can still commit an entry in the same term. Only then does it report that
-// this node remains the leader. Otherwise it reports an unknown outcome.
+// Even if raft reports that the transfer failed, the other voter may already have been told to start an election.
+// So after a failure, transfer tests whether this node can still commit an entry in the same term. If it can, the
+// error says that this node remains the leader. If not, the error says that the outcome is unknown.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	slow, err := m.returnKeys(ctx, term)
 	if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
@@ -152,9 +152,9 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 // returnKeys gives the unissued keys in the leader's buffer back to the cluster, with a log entry. From this call
 // on, the node issues no keys until Issuer.Resume is called or a new term begins.
 //
-// If this node's disk is much slower than the other voters' disks, returnKeys gives up and returns slow = true.
-// Raft's transfer would wait for that disk too, so the caller should resign instead (see resign.go). One slow write
-// is enough to decide that, because a false alarm costs little when leadership is about to move anyway.
+// If this node's disk is much slower than the other voters' disks, returnKeys gives up and returns slow = true. The
+// caller should then resign (see resign.go), because raft's leadership transfer would wait for the same slow disk.
+// A single slow write is enough evidence here: leadership is about to move anyway, so a false alarm costs little.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
 	waiting, hurry := context.WithCancelCause(ctx)
 	defer hurry(nil)

@@ -59,8 +59,9 @@ type reloader interface {
 // afterwards. Start derives both from the number of entries and the size of the log on disk. Without Start, the
 // first snapshot would cut a long log down to InitialLogLimit.
 //
-// Start leaves the limits unchanged if the log is small (at most raftnet.MinRetained bytes). Much of a small log's
-// files may be unused space, so their size would overstate the size of the entries.
+// Start leaves the limits unchanged if the log is small (at most raftnet.MinRetained bytes). The files of a small
+// log may be mostly empty space, so dividing their size by the number of entries would make the entries seem too
+// large.
 func (t *LogTuner) Start(entries, bytes uint64) {
 	t.growth = logGrowth{{}}
 	if bytes > raftnet.MinRetained {
