@@ -17,9 +17,9 @@ import (
 // the new time. An admin can repeat SetClock at any time: it corrects the timestamps that are still in the future,
 // if there are any.
 //
-// SetClock cannot bring back deleted rows. So an expired link, token or idempotency record is deleted only if it
-// had already expired at a time that the clock reached at least an hour ago (Txn.DueBy). A clock that is wrong for
-// a moment therefore deletes nothing early.
+// SetClock cannot bring back deleted rows. So expired links, tokens and idempotency records are deleted late: the
+// state machine compares their expiry with an earlier reading of the clock, which is at least an hour old
+// (Txn.DueBy). A clock that is wrong for a moment therefore deletes nothing early.
 //
 // Two risks of a wrong clock remain. Keys that a client returned may be issued again before their waiting time is
 // over. And a cluster that has the maximum number of tokens may delete tokens early.

@@ -12,8 +12,10 @@ import (
 // from a backup.
 //
 // Invariant: the leader of an uninitialized cluster proposes no lease of keys, and no command for which NeedsInit
-// is true. Only the leader enforces this rule. If the state machine enforced it too, and a repair of a damaged log
-// lost the entry with Initialize, the state machine would refuse every later write.
+// is true.
+//
+// Only the leader enforces this rule, not the state machine. The repair of a damaged log can lose the entry with
+// Initialize, and a state machine that enforced the rule would then refuse every later write.
 
 // initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
 func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {

@@ -18,12 +18,12 @@ import (
 // issued: the keys in unused_keys, and a margin of keys that this node has not generated yet. A restore of another
 // cluster's backup does the same.
 //
-// recoverCluster also keeps callers from giving back keys that they took before the recovery. The lost entries may
-// already have taken such a key back, and issued it to another caller. So older receipts (proofs that a caller took
-// keys) are no longer accepted for returning keys.
+// recoverCluster also keeps callers from giving back keys that they took before the recovery. A caller may already
+// have given such a key back in a lost entry, and a second caller may have received it since. So the receipts from
+// before the recovery (proofs that a caller took keys) are no longer accepted for returning keys.
 //
-// No caller waits for the result, so a refusal would go unnoticed. recoverCluster must therefore not refuse any op
-// that has a node id.
+// No caller waits for the result, so a refusal would go unnoticed. recoverCluster must therefore always succeed, as
+// long as op names the surviving node.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node")

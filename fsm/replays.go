@@ -73,11 +73,12 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 // two ways:
 //
 //   - The losing side of a split brain reported that it may have issued the key.
-//   - The key space began small, and log entries may have been lost since the answer was stored (see
-//     [dedup.InDoubt]).
+//   - The key space was small (under ten billion keys) when it was created, and log entries may have been lost
+//     since the answer was stored (see [dedup.InDoubt]).
 //
-// checkLinkReplay refuses instead of letting the retry get a new key, as a retried request for keys does. The first
-// link still exists, so a repeated import, for example, would silently create a second link for each row.
+// In the same situation, a retried request for keys simply gets new keys. That would be wrong for a link, because
+// the link from the first attempt still exists. For example, a repeated import would silently create a second link
+// for each row.
 func (m *Machine) checkLinkReplay(op *pb.CreateLink, result *pb.Result) (*pb.Result, error) {
 	if op.Alias != "" || op.TakenKey != "" || result.Found {
 		return result, nil

@@ -12,20 +12,21 @@ import (
 // IsSmall reports whether a key space began so small that a disaster suspends it (package disaster).
 type IsSmall func(keyspace string) bool
 
-// InDoubt reports whether the keys in a stored answer may have been issued to a second caller, so that a retry must
-// not get them. index is the log index of the answer. The result matters only for key spaces that began small (see
-// [IsSmall]).
+// InDoubt reports whether the keys in a stored answer may also have been issued to a second caller. If so, a retry
+// must not get these keys. index is the log index of the answer. The result matters only for key spaces that were
+// small when they were created (see [IsSmall]).
 //
-// For example, node n1 stores an answer with keys for Ann, who never receives it. Node n3 lacks that log entry. The
-// cluster is recovered from n3, and gives the same keys to Bob. Then n3 is lost, and the cluster is recovered from
-// n1, which still has Ann's answer. The admin's list of issued keys has these keys, but does not say that they are
-// Bob's. So Ann's retry must not get them.
+// For example, node n1 stores an answer with keys for Ann, but the answer never reaches her. The cluster is then
+// recovered from n3, which lacks that log entry, and gives the same keys to Bob. Later n3 is lost too, and the
+// cluster is recovered from n1. Now the cluster has Ann's answer, and knows nothing of Bob. If Ann retried and got
+// the stored answer, she and Bob would have the same keys.
 //
 // An answer is in doubt if it was stored before either of these events:
 //
 //   - The latest recovery or restore that may have lost log entries.
-//   - A report that the losing side of a split brain has excluded a key that this side has used
-//     (ClusterState.OverlapReportedAt). An admin may have excluded the key there because a caller has it.
+//   - The losing side of a split brain reported an excluded key (one that an admin barred from being issued), and
+//     this side had already used that key (ClusterState.OverlapReportedAt). The admin may have excluded the key
+//     because another caller has it.
 func InDoubt(state *pb.ClusterState, index uint64) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {

@@ -148,9 +148,10 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 // maintains this field. ReissuedTo is a log index. Keys that were issued up to that index may have been returned
 // and issued to another caller since, so a retry must not get them from a stored answer.
 //
-// Returned keys are issued again only after a waiting time, the quarantine. So EstimateReissued chooses an index
-// that covers all idempotency records that are older than the quarantine. These records have expired, but would
-// answer retries again if an admin set back a clock that was ahead.
+// Earlier command sets did not record that index, so EstimateReissued has to estimate it. A returned key is issued
+// again only after a waiting time, the quarantine. So only answers that are older than the quarantine can be
+// affected, and EstimateReissued chooses an index that covers all of them. Such old answers have normally expired.
+// But they become valid again if an admin sets back a clock that was ahead.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {

@@ -86,12 +86,13 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// Skip the row if the restore replaces this cluster's key spaces with the backup's, because the row's positions
-	// would stand for different keys afterwards. That forgets no issued key, because such a restore is refused if
-	// this cluster has ever issued one. The row can then only be a lease whose keys the leader never handed out.
+	// If the restore replaces this cluster's key spaces with the backup's, drop this row of used keys. The row
+	// names its keys by number, and the numbers will stand for different keys afterwards. No issued key is
+	// forgotten: such a restore is only allowed if this cluster has never issued a key, so the row can only cover
+	// keys that a leader reserved but never handed out.
 	//
-	// Older releases could restore without a job (no BeginRestore), and merged the row. When a node replays such a
-	// restore, it must do the same, or its state hash would differ.
+	// Restores by older releases may have no job (no BeginRestore), and these kept the row. A node that replays
+	// such a restore from the log must keep the row too, or its state hash would differ.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}

@@ -33,8 +33,9 @@ type plannedSpace struct {
 // continueSpace merges two rows that describe the same tier (a key space's keys of one length), and returns the
 // tier's row after the restore. own is this cluster's row, and backed is the backup's row or nil.
 //
-// The result is mostly a copy of own, but has the higher of the two HighWaterMarks, so that new keys begin after
-// those of both sides. The keys in the leader's buffer will never be issued, and are counted as lost.
+// The result is mostly a copy of own. But it has the higher of the two values of HighWaterMark (the number of the
+// next new key), so that new keys begin after those of both the cluster and the backup. The keys in the leader's
+// buffer will never be issued, and are counted as lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -73,10 +74,10 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 // each tier (a key space's keys of one length). Each tier gets a burn limit: the restore marks all free keys below
 // that position as used.
 //
-// The limit starts at the tier's HighWaterMark, below which all known keys lie. The tier with a key space's longest
-// keys adds a safety margin, for keys that neither the cluster nor the backup knows of. The admin can demand a
-// higher limit (a floor). If the limit uses up the tier and the key space can grow, setBurnLimits adds the next
-// tier.
+// The limit is at least the tier's HighWaterMark, below which all known keys lie. More keys may have been issued
+// without a record in the cluster or the backup. So in the tier with the longest keys, the limit is raised by a
+// safety margin. The admin can demand a still higher limit (a floor). If the limit covers the whole tier and the
+// key space can grow, setBurnLimits adds a tier with longer keys.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	if p.result.Disaster {
@@ -177,10 +178,11 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The report promises the admin that no key below its HighWaterMark will be issued. The admin relies on that
-	// after restoring a backup of a lost cluster (see related.go), and compares the mark with the position that the
-	// lost cluster had reached. So if the restore leaves positions below the real mark free (s.spared), report the
-	// first free position instead. The same applies to a suspended key space that keeps free positions (s.keeps).
+	// The report promises that no key below its HighWaterMark will be issued. After restoring a backup of a lost
+	// cluster, the admin relies on that to check that all keys of the lost cluster are covered. But the restore may
+	// leave some keys below the real mark free (s.spared). In that case, report the first free position as the
+	// mark. This concerns related backups (see related.go), and suspended key spaces that keep some free keys
+	// (s.keeps).
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

@@ -29,9 +29,9 @@ func (c current) inBackground() bool { return c.tx == nil }
 // burnedRow returns a row of used_keys that marks the positions up to end as burned, which means that their keys
 // are never issued. The row records which log entry burned them.
 //
-// A restore normally spans several log entries, from BeginRestore to RestoreBackup. The row names the entry with
-// BeginRestore (c.job), because a replica may build the row in the background, before RestoreBackup exists. If the
-// restore had no BeginRestore, the row names the entry with RestoreBackup.
+// A restore normally spans several log entries, from BeginRestore to RestoreBackup. A replica may build the row in
+// the background, before the entry with RestoreBackup exists. So the row names the entry with BeginRestore (c.job).
+// Only a restore without BeginRestore uses the entry with RestoreBackup.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -55,9 +55,9 @@ func (c current) burnedRow(end uint64) *pb.Used {
 
 // tombstone returns the row that marks a link as deleted by the restore. The row keeps the link's key reserved.
 //
-// The time of deletion is the time at which the restore job began, because a replica may build the row before the
-// restore ends. A link that was created after that time counts as deleted at its creation. Without a job, the time
-// is the current time.
+// A replica may build the row in the background, before it knows when the restore will end. So the time of deletion
+// is the time at which the restore job began, or the link's time of creation if that is later. A restore without a
+// job uses the current time.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {
@@ -71,10 +71,10 @@ func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= versio
 // isBehind reports whether the backup with header h is newer than the cluster's log. h comes from this same
 // cluster, so true means that the cluster has lost log entries.
 //
-// isBehind compares log indexes, and NextLease, which counts the batches of reserved keys. Both keep growing during
-// a restore, which can hide the loss. For example, the backup was taken at index 1,000, the log ends at 990, and
-// uploading the backup adds 50 entries. So isBehind also compares the backup with the values from the start of the
-// restore job.
+// isBehind compares two counters: the log index, and NextLease, which counts the batches of reserved keys. The
+// cluster's counters keep growing during the restore, which can hide the loss. For example, the backup was taken at
+// index 1,000, and the log ends at 990. Uploading the backup adds 50 entries, so the log now seems to be ahead.
+// isBehind therefore also checks the values that the counters had when the restore job began.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if job := c.job; job.GetNextLease() != 0 && (lostlog.IsLonger(h, job.Index-1, job.EmptyEntries) || h.NextLease > job.NextLease) {
 		return true
@@ -104,9 +104,9 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 
 // isPristine reports whether this cluster has never issued a key or created a link.
 //
-// While a restore is still being prepared in the background, isPristine checks only for links, because it cannot
-// tell yet whether keys were issued. The keys in the leader's buffer count as used, although no client has received
-// them. The leader gives these keys back just before it completes the restore, and the check is exact from then on.
+// While a restore is still being prepared in the background, isPristine checks only for links. It cannot tell yet
+// whether keys were issued, because the unissued keys in the leader's buffer are recorded as used too. The leader
+// gives these keys back just before it completes the restore, and from then on isPristine checks the keys as well.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

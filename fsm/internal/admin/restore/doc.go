@@ -68,19 +68,19 @@
 // An alias is a key that a user chose for a link. Aliases above the high-water mark stay used. If this cluster has
 // a link that the backup lacks, the restore replaces the link with a tombstone, so its key or alias is burned too.
 //
-// No key is issued twice, for this reason. Every issued key was leased by a log entry, and this cluster's
-// high-water mark covers all entries before the restore. A key that is leased after the restore lies above the new
-// high-water mark, or was never leased before. So the restore needs only the replicated state, and no record of
-// issued keys outside the cluster. This argument fails if somebody rolled back the data directories of all nodes.
-// For that case, the restore adds a safety margin.
+// These rules ensure that no key is issued twice. Every issued key was leased by a log entry before the restore,
+// and so lies below this cluster's high-water mark. After the restore, a leader leases only keys above the new
+// mark, or keys that were never leased. So the restore needs only the replicated state, and no record of issued
+// keys outside the cluster. The argument fails if somebody rolled back the data directories of all nodes, because
+// the cluster has then forgotten some leases. For that case, the restore adds a safety margin.
 //
 // A backup of another cluster, or a backup with other key spaces, brings its own permutations (the mappings
 // from positions to keys). The cluster adopts those key spaces, but refuses the restore in these cases:
 //
 //   - This cluster has ever issued a key, excluded a key or created a link. Its keys would have other
 //     positions in the backup's key spaces.
-//   - The admin has not set a floor (a position below which no key is issued) for each key space. This
-//     cluster cannot know how many keys the other cluster issued after the backup.
+//   - Before command set 20: the admin has not set a floor (a position below which no key is issued) for each key
+//     space. This cluster cannot know how many keys the other cluster issued after the backup.
 //   - The admin has set a general floor, for all key spaces that have no floor of their own, and that floor would
 //     use up all keys of one key space. kgs does not guess a lower floor for that key space.
 //

@@ -85,8 +85,9 @@ func (p *plan) costs() []burn.Cost {
 // restore compares secrets to tell whether the backup and the cluster have the same key spaces. But an estimate has
 // only headers, which omit the secrets.
 //
-// The made-up secret is the creation time of the first key space, in milliseconds. All real secrets derive from
-// that key space's secret, so two headers with the same creation time almost certainly have the same real secrets.
+// As a substitute, withStandInSecrets uses the creation time of the first key space, in milliseconds. Two headers
+// with the same creation time almost certainly have the same first key space. They then have the same real secrets
+// too, because all secrets derive from that of the first key space.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

@@ -74,9 +74,10 @@ func (e *edit) followExcluded(t store.Table, key []byte) {
 // passExclusions computes the plan p again, now that the positions of the excluded keys are known. An excluded key
 // is a key that an admin has told the cluster never to issue.
 //
-// The plan says up to which position the restore marks keys as used, to cover keys that were issued after the
-// backup. That position depends on the exclusions: issuing 100 keys advances by 110 positions if 10 excluded keys
-// lie among them. The first plan knew only the number of excluded keys, from the backup's header.
+// Keys may have been issued after the backup, so the plan estimates which position (key number) the cluster had
+// reached. Excluded keys are skipped, and so change that estimate: issuing 100 keys uses 110 positions if 10
+// excluded keys lie among them. When p was first computed, only the number of excluded keys was known, from the
+// backup's header.
 func (d *draft) passExclusions(p *plan) {
 	if p.exclusions != nil || len(d.excluded) == 0 || !p.now.uses(cmdset.PassedKeys) {
 		return
@@ -162,10 +163,11 @@ func (e *edit) recountExclusions(tiers []*plannedSpace) {
 	}
 }
 
-// countClaimed counts the excluded keys (never to be issued) that are also in use as aliases. That overlap arises,
-// for example, if the cluster excluded a key that a user chose for a link in the backup. countClaimed looks only at
-// the positions from row.HighWaterMark on, whose keys have not been generated yet. The parameter excluded is the
-// number of excluded keys in that range.
+// countClaimed counts the keys that are both excluded (barred from being issued) and in use as aliases (keys that
+// users chose for their links). For example, the cluster may have excluded a key that is an alias in the backup.
+//
+// countClaimed looks only at the keys that have not been generated yet, from row.HighWaterMark on. The parameter
+// excluded is the number of excluded keys in that range.
 //
 // Clients' writes wait during the count, so countClaimed scans whichever of the tables excluded_keys and used_keys
 // has fewer rows in the range.

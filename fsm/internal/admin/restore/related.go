@@ -17,8 +17,9 @@ import (
 // then related to B.
 //
 // With the same secret, the same position (key number) stands for the same key. So a restore can merge the used
-// keys of a related backup with the cluster's own. It treats the backup like a backup of this cluster that is newer
-// than the cluster's log.
+// keys of a related backup with the cluster's own. The other cluster may have issued keys that this cluster's log
+// does not show. So the restore takes the same precautions as if this cluster had lost log entries, and its own
+// backup were newer than its log.
 
 // mustMerge reports whether a backup with these key spaces is related, and adopting it would
 // forget something.
@@ -66,9 +67,9 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 // example, this cluster has only keys of 6 characters, and the backup also has keys of 7. row is then the backup's
 // row for length 7, and previous is the row that the restore has planned for length 6.
 //
-// continueTier updates row as if the key space had grown in this cluster. row gets the settings of previous. It
-// also skips its first previous.NextBurned positions, whose keys may have been issued by log entries that were
-// lost.
+// continueTier updates row as if the key space had grown in this cluster, so row gets the settings of previous. An
+// earlier recovery may also have had to give up more keys than length 6 had left. previous.NextBurned is that
+// excess, and row skips as many keys at its start.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -118,8 +119,9 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// marginBase returns the row at whose HighWaterMark the safety margin begins. The margin is the extra keys that a
-// restore marks as used, in case they were issued without a record. Normally, the result is row itself.
+// marginBase chooses where the safety margin begins. The margin is the extra keys that a restore marks as used, in
+// case they were issued without a record. It begins at the HighWaterMark of the returned row, which is normally the
+// parameter row itself.
 //
 // For a backup of another cluster with the same key spaces (a related backup), the result is the backup's row. This
 // cluster's log records all of its own keys, so the margin only has to cover the keys that the other cluster issued

@@ -13,10 +13,12 @@ import (
 // them (marks them as used). A restore keeps these reports, both the cluster's and the backup's, and the keys that
 // either has burned stay burned.
 //
-// The reports matter because some keys cannot be burned at once. For example, the cluster may have a report about a
-// key space that only the backup has. A report also waits while its tier (a key space's keys of one length) is new,
-// and still searches the links for user-chosen keys. After the restore, such a tier repeats that search, and then
-// burns the reported keys.
+// The reports themselves must be kept, because some reported keys are not burned yet. For example:
+//
+//   - The report is about a key space that the cluster lacks, but that the backup may have.
+//   - The report is about a new tier (a key space's keys of one length). A new tier first searches the links for
+//     keys that users have chosen, and burns reported keys only afterwards. If a restore interrupts that search,
+//     the tier starts it again.
 
 // finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {

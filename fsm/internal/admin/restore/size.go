@@ -20,9 +20,9 @@ const (
 // restore keeps from the cluster. Size reads the cluster's rows instead of measuring the store's files. The
 // files omit rows that are still in memory, and do not tell how many links will become tombstones.
 //
-// If a restore merges a table's rows from both sides, Size assumes that the cluster still has the backup's rows,
-// and adds only what the cluster has beyond them. That is right for a cluster's own backup. It is also right for a
-// new cluster, which has nothing to add.
+// For some tables, a restore merges the cluster's rows with the backup's. Size assumes that the cluster still has
+// all of the backup's rows in such a table, and so adds only the amount by which the cluster's table is larger.
+// That is accurate when a cluster restores its own backup, and also for a new cluster, whose tables are empty.
 func Size(db *store.DB, b backup.Info) (int64, error) {
 	view, err := db.View()
 	if err != nil {

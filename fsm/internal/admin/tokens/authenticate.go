@@ -47,9 +47,11 @@ func (b Bearer) MaySee(keyspace string, isRedeemable bool) bool {
 // IsOnlyCheckout reports whether the client may do nothing but verify, redeem and undo.
 func (b Bearer) IsOnlyCheckout() bool { return b.Checkout && len(b.Keyspaces) == 1 && !b.MayUseLinks() }
 
-// Authenticate returns the identity and rights of a caller with the token text at the time now (Unix
-// milliseconds). It returns the zero Bearer if the token is not valid. known is false if this node has no
-// token with that id. The token may then be new, and valid on a node whose state is more recent.
+// Authenticate checks a token, given as text, and returns its bearer's identity and rights. It returns the zero
+// Bearer if the token is not valid at the time now (Unix milliseconds).
+//
+// known is false if this node has no token with that id. The token may then be new, and valid on a node whose state
+// is more recent.
 func (s *Set) Authenticate(text string, now int64) (b Bearer, known bool) {
 	id, hash, ok := Parse(text)
 	if !ok {

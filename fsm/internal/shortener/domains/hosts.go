@@ -104,8 +104,9 @@ func (t *Table) PublishedHosts() Hosts { return *t.publishedHosts.Load() }
 // RestoredHosts returns the remembered host names after a restore, or nil if there are none. It merges the
 // cluster's lists with the backup's, because short URLs with any of these hosts may have been printed.
 //
-// RestoredHosts ignores a host in the backup's lists if the cluster has had links in a domain of that name. That
-// domain may have been added and deleted after the backup was taken, so the backup's entry may be outdated.
+// There is one exception. After the backup was taken, an admin may have added a domain with one of the listed host
+// names, and perhaps deleted it again. The backup's entry for that host is then outdated. So RestoredHosts ignores
+// the entry if the cluster has ever had links in a domain of that name.
 func RestoredHosts(current schema.Reader, backed *pb.Hosts) (*pb.Hosts, error) {
 	own := &pb.Hosts{}
 	if err := schema.ReadRow(current, store.Meta, schema.HostsKey, own); err != nil {

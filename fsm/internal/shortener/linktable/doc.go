@@ -11,7 +11,7 @@
 // one exception: if a link has no limit and an edit adds one, the count starts at 0. These changes keep the count:
 //
 //   - Removing the link's limit, or deleting the link. The tombstone then has the count.
-//   - An update that puts old values back (UpdateLink.allow_expired), even if it puts a removed limit back.
+//   - An update that undoes an earlier edit (UpdateLink.allow_expired), even if it brings back a removed limit.
 //   - Restoring a deleted link. The link gets the higher of the tombstone's count and the command's.
 //   - Restoring a backup. Each link gets the higher of the cluster's count and the backup's (package restore).
 //

@@ -25,8 +25,9 @@ type ranking struct {
 
 // rank finds the links with the most visits in a time range. There is no index for each range, because every visit
 // would have to update it. Instead, rank goes through the links in descending order of their all-time visits, and
-// stops when no remaining link can enter the ranking (Fagin's threshold algorithm). For example, if the tenth of
-// the top ten so far has 500 visits in the range, rank stops at the first link with at most 500 all-time visits.
+// stops when no remaining link can enter the ranking (Fagin's threshold algorithm). For example, in a search for
+// the top ten, the link in tenth place so far has 500 visits in the range. A link with at most 500 visits in total
+// cannot beat that, so rank stops at the first such link.
 //
 // If rank has not finished after maxRanked links, as can happen after an import or a mailing, it scans the whole
 // table of visits instead.

@@ -115,9 +115,10 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 // firstToKeep returns the first day that stays in a Head (the recent part of a timeline) that has grown too large.
 // Earlier days move to the archive. Normally, the result is today.
 //
-// A wrong clock may have recorded visits on future days. Up to four such days stay in the Head too. Archiving a
-// future day is costly, because today then belongs to the archive as well, and every visit has to rewrite a large
-// row. But with more than four future days, firstToKeep returns the latest of them, and only that day stays.
+// A wrong clock may have recorded visits on future days. The Head can only be cut at one day, so archiving a future
+// day would archive today as well. Every new visit would then have to rewrite a large row of the archive. To avoid
+// that, up to four future days stay in the Head. If there are more, firstToKeep accepts the cost and returns the
+// latest day, so that only this day stays.
 func firstToKeep(recent Timeline, today uint32) uint32 {
 	const mostAhead = 4
 	var ahead []uint32

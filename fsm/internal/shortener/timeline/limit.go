@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Room limits the size of a table of counts by name, such as a day's visits by referrer. The table keeps at most
-// Names names, and its Leading highest counts are protected from trimming.
+// Room limits the size of a table that has a count for each name, such as a day's visits for each referrer. Names
+// is the most names that the table keeps. Leading is how many of the highest counts are protected: Trim never
+// lowers them.
 //
 // If there are too many names, Trim subtracts the same amount from all unprotected counts, just enough to bring the
 // surplus names to 0. For example, with Names 3 and Leading 1, the counts 9, 5, 4, 2 become 9, 3, 2, 0. So frequent

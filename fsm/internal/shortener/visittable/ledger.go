@@ -58,9 +58,10 @@ func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 // AddToRow adds visits to value, an encoded row of link_visits. It returns the new row, and the row's totals
 // before the addition.
 //
-// AddToRow also overwrites add.Timeline with the difference between the row's new and old timeline. That difference
-// is not always the same as the added visits. For example, a row has room for only so many referrers, and a new
-// referrer may displace an old one.
+// The row includes a timeline, which counts the visits by time and by details such as the referrer. AddToRow
+// overwrites add.Timeline with the change that it really made to this timeline. The change can differ from the
+// added visits, because a timeline keeps only a limited number of referrers per day. For example, adding a new
+// referrer may remove an old one.
 func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	if l.tx.Uses(cmdset.VisitDetails) {
 		return l.addToRow(key, value, add)

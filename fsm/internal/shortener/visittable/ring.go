@@ -14,9 +14,9 @@ import (
 // visits. In these command sets, each log entry with visits changes several sums. To avoid rewriting each sum's
 // row, the entry writes all its changes as one row of a ring buffer in visit_sums.
 //
-// Each sum's oldest change in the ring is marked (firstChange). When the ring wraps around and is about to
-// overwrite a marked change, that sum is settled: all its changes in the ring are added to the sum's own row at
-// once.
+// A change must reach the sum's own row before the ring overwrites it. So the oldest pending change of each sum is
+// marked (firstChange). When the ring is about to overwrite a marked change, all pending changes of that sum are
+// added to the sum's row at once. This is called settling the sum.
 
 const (
 	ringRows = 128

@@ -16,9 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// visitRow is a decoded row of link_visits. Package proto decodes and encodes maps by
-// reflection, which would take most of the time of counting a visit. So visitRow handles the
-// three maps of names itself.
+// visitRow is a decoded row of link_visits. The row has three maps that count visits by name, such as by referrer.
+// The protobuf library decodes and encodes maps by reflection, which would take most of the time of counting a
+// visit. So visitRow handles these maps itself.
 type visitRow struct {
 	counts pb.Visits   // all other fields
 	names  [3]nameList // referrers, browsers, systems

@@ -122,9 +122,9 @@ func (l *Ledger) expireHours(v *pb.Visits) {
 	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }
 
-// A tally is the part of a pb.Visits that can be added to a sum and later subtracted again without error: the
-// totals, and the counts by day, hour and country. A tally can also hold a negative change, because its unsigned
-// counts wrap around.
+// A tally is the part of a pb.Visits whose counts are exact: the totals, and the counts by day, hour and country.
+// So a tally can be added to a sum, and later subtracted again. A tally can also describe a decrease: its counts
+// are unsigned, but wrap around like two's complement numbers.
 //
 // An encoded tally is a sequence of varints. To add encoded tallies, concatenate them: the decoder sums them up.
 

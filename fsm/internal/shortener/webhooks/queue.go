@@ -127,9 +127,9 @@ func (t *Table) discardBacklog(h *webhook) {
 // skipLost makes a webhook's event numbers jump ahead after the cluster has lost its latest log entries. The
 // receiver may have seen events from those entries, and would ignore new events with the same numbers.
 //
-// A jump by a fixed amount is not enough: the lost entries may have made the same jump, after an earlier loss. So
-// the number jumps to the current Unix time in microseconds, which grows faster than events are numbered. Such a
-// number fits exactly into a JSON number until the year 2255.
+// A jump by a fixed amount is not enough. If the cluster is recovered twice from the same old state, both jumps
+// would land on the same number. So the number jumps to the current Unix time in microseconds, which grows faster
+// than events are numbered. Until the year 2255, that time is small enough for a JSON parser to read it exactly.
 func (t *Table) skipLost(h *webhook) {
 	if now := uint64(max(t.tx.Time, 0)) * 1000; now > h.Sequence {
 		h.Sequence = now // no higher, so that a later recovery from an older state still skips past it

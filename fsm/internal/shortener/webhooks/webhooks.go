@@ -285,12 +285,13 @@ func (t *Table) Work(cmd *pb.Command) int {
 	return 0
 }
 
-// Restamp repairs the webhooks when an admin sets back a clock that was ahead (SetClock). It changes their
-// timestamps that lie in the future to now. spend limits the work: Restamp calls it before changing a row, and
+// Restamp repairs the webhooks when an admin sets back a clock that was ahead (SetClock). It replaces each
+// timestamp that lies in the future with now. spend limits the work: Restamp calls it before changing a row, and
 // skips the row if it returns false.
 //
-// Restamp does not change the queued events, because a receiver may have seen them. Nor does it change the period
-// over which a webhook is collecting visits: if that period lies too far in the future, the leader ends it anyway.
+// Restamp does not change the queued events, because a receiver may have seen them. A webhook also collects visits
+// over a period before it sends them, and Restamp leaves that period alone too. If the period lies too far in the
+// future, the leader ends it anyway.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {
