@@ -19,10 +19,11 @@ type Applied struct {
 	Chain uint64
 }
 
-// next returns the log position after one more entry, with Chain extended by that entry's writes. The writes come
-// as two hashes: adds covers the entry's calls of Batch.Add, and puts covers all its other writes. Both are hashes
-// of Pebble's batch encoding (kind, key length, key, value length, value). Chain does not cover the term, which is
-// not part of the state.
+// next returns the log position after one more entry, with Chain extended by that entry's writes. The caller passes
+// the writes as two hashes. The parameter adds is the hash of the entry's calls of Batch.Add, and puts is the hash
+// of all its other writes. Both hash Pebble's batch encoding (kind, key length, key, value length, value).
+//
+// Chain does not cover the term, which is not part of the state.
 func (a Applied) next(index, term, adds, puts uint64) Applied {
 	var b [32]byte
 	binary.BigEndian.PutUint64(b[:], a.Chain)

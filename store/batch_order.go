@@ -52,9 +52,9 @@ type rowWrite struct {
 	deletes    bool
 }
 
-// merge combines the two Pebble batches, b.added and b.pb, into b.added. If there are many writes, it sorts
-// them by key. The memtable can then find each insert position by starting from the previous position, which
-// takes half as long as a search from the top.
+// merge combines the two Pebble batches, b.added and b.pb, into b.added. If there are many writes, it sorts them by
+// key. Pebble's write buffer (the memtable) is a skip list. With sorted keys, each insert can continue from the
+// previous one, which takes half as long as a new search of the list.
 func (b *Batch) merge() error {
 	count := int(b.added.Count() + b.pb.Count())
 	if count < sortFrom || count > sortIndexMask || b.cleared { // a Clear must keep its place among the writes

@@ -66,8 +66,8 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 }
 
 // KeepDamage marks the state as damaged beyond repair, so that the store can still be opened to read the intact
-// rows. Without the mark, Open would start any pending compaction, which would read the damaged rows and make Open
-// fail every time.
+// rows. A normal Open starts any pending compaction. That compaction would reach the damaged rows, and so make
+// every Open fail.
 //
 // After KeepDamage, every Open acts as if Options.RowsOnly were set, and so does not compact. Damage then returns
 // ErrDamagedRows with the given cause.

@@ -98,8 +98,8 @@
 //
 // A batch reuses its iterators. Checking that a key is absent and then putting it takes 2.6 us, compared with 7.8
 // us for Get and Set on Pebble's indexed batch. The store still keeps its writes in an indexed batch, which costs
-// 0.11 us per Put, because a plain batch with a map beside it costs the same. Most lookups of idempotency records
-// and of new link names skip the memtables; see unflushed.go.
+// 0.11 us per Put. The alternative, a plain batch with a map beside it, is no faster. Most lookups of idempotency
+// records and of new link names skip the memtables; see unflushed.go.
 //
 // Pebble steps over deleted rows one by one until it compacts them, and a large store can keep millions of
 // them. When a Batch or a Reader meets many deleted rows, in any table, the store remembers their key range,

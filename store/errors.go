@@ -13,9 +13,9 @@ import (
 
 // The errors of the store, for errors.Is. They also wrap their cause.
 //
-// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. For log entries of command set
-// 1 or 2 (early versions of the log's commands), package fsm stores these texts in the replicated state, which must
-// be equal on all nodes.
+// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. When package fsm replays very
+// old log entries (command sets 1 and 2), it stores these texts in the replicated state. A changed text would make
+// the nodes' states differ.
 var (
 	// ErrLocked: another process, or another DB in this process, has the directory open.
 	ErrLocked = errors.New("store: directory is in use by another process")

@@ -150,8 +150,9 @@ func (f *failStopDir) Sync() error {
 // failStopManifest is Pebble's manifest file. Like failStopDir, it records a failed write or sync, but
 // reports success to Pebble.
 //
-// If Pebble saw the failed write, it would retry the flush forever, possibly in a busy loop. The store throttles
-// such retries by sleeping whenever Pebble creates a file (see retryPause), but some flushes create no file.
+// If Pebble saw the failed write, it would retry the flush forever. Normally the store slows such retries down, by
+// sleeping whenever Pebble creates a file (see retryPause). But some flushes create no file, so their retries would
+// become a busy loop.
 type failStopManifest struct {
 	failStopDir // for its Sync; the File is a failStopFile
 }

@@ -131,11 +131,12 @@ func (s *gapSet) noteDeletion(key []byte) {
 // put updates the gaps after a row was written. A gap is a key range that has only deleted rows, so that reads can
 // skip it. If the new row lies within a gap, put splits the gap into the parts below and above the row.
 //
-// put drops a part that probably has no deleted rows, assuming that these rows are spread evenly over the gap.
-// Otherwise, writing many rows in key order would leave a useless gap after each row.
+// put forgets a part that probably has no deleted rows. Otherwise, writing many rows in key order would leave a
+// useless gap after each row. To estimate the deleted rows in each part, put assumes that they are spread evenly
+// over the gap.
 //
-// But the first split of a gap keeps both parts. A new gap may reach to the end of the range that a lookup
-// searched, far beyond the last deleted row, so its rows may not be spread evenly at all.
+// That estimate is unreliable for a new gap, which may extend far beyond its last deleted row, to the end of the
+// range that a lookup searched. So the first split of a gap always keeps both parts.
 func (s *gapSet) put(key []byte) {
 	t := Table(key[0])
 	ahead := s.of(t).after(key)

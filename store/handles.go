@@ -7,10 +7,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 )
 
-// These interfaces exist only to keep the build fast. The fields and methods of this package's types use them
-// instead of Pebble's large types. The compiler instantiates every generic type that it can reach through
-// fields and methods, and repeats that in each package that uses the store. If a *pebble.DB were reachable,
-// kgs would take twice as long to build.
+// These interfaces exist only to keep the build fast. This package's fields and methods use them in place of
+// Pebble's own types, and so hide those types from the compiler.
+//
+// The compiler instantiates every generic type that it can reach through fields and methods, and repeats that work
+// in each package that uses the store. A *pebble.DB leads to so many generic types that kgs would take twice as
+// long to build.
 type (
 	// pebbleReader is a *pebble.DB, a *pebble.Snapshot or an indexed *pebble.Batch.
 	pebbleReader interface{ io.Closer }

@@ -9,10 +9,12 @@ import (
 // lastWrites is a hash table of fixed size that gives an upper bound for the log index at which a key was last
 // written. One goroutine may call note while others call bound.
 //
-// A key's hash selects a bucket, and 16 more bits of the hash are the key's tag. A bucket has slots for the seven
-// tags that were written most recently, and one common bound for all other keys. For example, if eight keys of a
-// bucket are written at the indexes 1 to 8, the first key loses its slot. The bound is then 1 for that key and for
-// every key that was never written, and exact for the other seven.
+// A key's hash selects a bucket, and 16 more bits of the hash are the key's tag. A bucket has seven slots, which
+// hold the most recently written tags, each with its log index. When a tag loses its slot, its index becomes the
+// bound for all keys of the bucket that have no slot.
+//
+// For example, eight keys of one bucket are written at the indexes 1 to 8. The last seven have slots, so their
+// bounds are exact. Any other key of the bucket gets the bound 1, even if it was never written.
 //
 // Keys with the same bucket and tag share a slot. That is safe, because the slot has the later of their writes.
 type lastWrites []writeBucket

@@ -33,14 +33,13 @@ type Options struct {
 	// cache, but between 16 and 64 MiB. For a smaller cache, it is a quarter of the cache, but at least 2 MiB.
 	MemTableBytes uint64
 
-	// OnFatal is called once, on its own goroutine, when the store stops accepting writes
-	// (ErrFailed): the disk is full or broken, or a file is damaged. nil: only Commit and Flush
-	// report the error.
+	// OnFatal is called once, on its own goroutine, when the store stops accepting writes (ErrFailed): the disk is
+	// full or broken, or a file is damaged. If OnFatal is nil, only Commit and Flush report the error.
 	OnFatal func(error)
 
-	// AwaitRoom is called, on any goroutine, with the error of a background write that found
-	// the disk full. It may block. If it returns true, the write is retried; if false, the
-	// write fails. nil: always false.
+	// AwaitRoom is called, on any goroutine, with the error of a background write that found the disk full. It may
+	// block. If it returns true, the write is retried. If it returns false, or if AwaitRoom is nil, the write
+	// fails.
 	AwaitRoom func(error) bool
 
 	// RowsOnly opens a damaged state so that Rewrite can repair it. This works if the rows are intact, and the
@@ -49,8 +48,8 @@ type Options struct {
 	// missing or damaged CURRENT-STATE file.
 	RowsOnly bool
 
-	// CheckPosition lets the caller verify the log position of an existing state, before Open changes any of
-	// the state's files. If it returns an error, so does Open. nil: no check.
+	// CheckPosition lets the caller verify the log position of an existing state, before Open changes any of the
+	// state's files. If it returns an error, so does Open. It may be nil.
 	//
 	// The check matters because damage in Pebble's manifest (its list of files) can make the state appear as it was
 	// at an earlier position. Open would then delete the newer files as unused, and lose their rows.
@@ -65,12 +64,12 @@ const (
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
-	// l0Compaction is Pebble's L0CompactionThreshold. With the value 10, Pebble compacts level 0 once it has 5
-	// sublevels (layers of overlapping files).
+	// l0Compaction is Pebble's L0CompactionThreshold. Pebble compacts level 0 when the number of its sublevels
+	// (layers of overlapping files) reaches half of this value, so here at 5 sublevels.
 	//
-	// The value is high because kgs writes random keys. Level 0 therefore overlaps all of the next level, and
-	// every compaction rewrites that whole level. Fewer, larger compactions save a tenth of the CPU time of an
-	// import, at the cost of one more bloom filter check per read.
+	// The value is higher than Pebble's default of 4 because kgs writes random keys. Level 0 therefore overlaps all
+	// of the next level, and every compaction rewrites that whole level. Fewer, larger compactions save a tenth of
+	// the CPU time of an import, at the cost of one more bloom filter check per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 
@@ -116,9 +115,9 @@ func (quiet) Errorf(string, ...any) {}
 
 // newCache returns the block cache, which the current state shares with any state that a restore builds.
 //
-// The cache is larger than CacheBytes, because Pebble charges its memtables (write buffers) to the cache's capacity
-// (Cache.Reserve). One memtable always exists, so newCache adds that memtable's size, up to 16 MiB. Any further
-// memory for memtables leaves less room for cached blocks.
+// Pebble subtracts the memory of its memtables (write buffers) from the cache's capacity (Cache.Reserve). One
+// memtable always exists, so newCache makes the cache larger than CacheBytes by that memtable's size, up to 16 MiB.
+// If the memtables need more memory than that, less than CacheBytes remains for blocks.
 func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
@@ -139,9 +138,10 @@ func (o Options) draftRoom() int {
 // file of each level open, so with small files, most lookups of a random key must switch files in every level.
 // So a node with large memtables writes files of at least 8 MiB.
 //
-// Do not raise that size. The bloom filter of a file with short rows takes up to a quarter of the file, and Pebble
-// caches it only if it fits into one shard of the cache, which can be as small as 4 MiB on a machine with many
-// cores. With files of 16 MiB, a lookup on such a machine reread the filter, and took a millisecond.
+// Do not raise that size, because larger files have larger bloom filters: with short rows, the filter takes up to a
+// quarter of the file. Pebble caches a filter only if it fits into one shard of the cache, and on a machine with
+// many cores a shard can be as small as 4 MiB. With files of 16 MiB, each lookup on such a machine read the filter
+// from disk again, and took a millisecond.
 func (o Options) fileBytes(n int) int64 {
 	return max(2<<20<<n, int64(o.MemTableBytes/8))
 }

@@ -110,9 +110,9 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
-	// From here on, let the new state's writes wait for space if the disk is full (arm). While the state was being
-	// built, they failed at once. But the disk now holds both states, and a compaction of the new state must not
-	// fail in the middle of the switch.
+	// While the new state was being built, its writes failed at once if the disk was full. The call of arm makes
+	// them wait for space instead. The disk now holds both states and may well fill up, and a compaction of the new
+	// state must not fail in the middle of the switch.
 	//
 	// The check below can miss a write that has just failed, if Pebble has not reported the failure yet. In that
 	// rare case the node stops, and restarts with the new state.

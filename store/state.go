@@ -60,9 +60,9 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	// that file, and then waits for the compactions that the flush has started.
 	//
 	// Do not remove the WAL file to save that time, because the flush also syncs Pebble's manifest (its list of
-	// files). If the previous process was killed, the manifest may not be durable yet, and Pebble is about to
-	// delete the files that the manifest no longer lists. A Checkpoint from another node needs no such sync, and so
-	// comes without the WAL file.
+	// files). Open deletes the files that the manifest no longer lists. If the previous process was killed before
+	// it synced the manifest, a power loss could bring back an older manifest that still needs those files. (A
+	// Checkpoint from another node needs no such sync, and so comes without the WAL file.)
 	var pdb *pebble.DB
 	var err error
 	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })
@@ -85,9 +85,9 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 
 // checkPosition reads the log position of a closed state, and passes it to Options.CheckPosition.
 //
-// It opens the state read-only, for this reason. Pebble treats damage in its manifest as the end of that file, so
-// a damaged state can silently roll back to any earlier moment. A normal Open would then delete the newer table
-// files, which may hold the only copy of their rows.
+// It opens the state read-only, because a normal Open could destroy data before the check. If Pebble's manifest
+// (its list of files) is damaged, Pebble silently ignores the rest of it, and sees an earlier state. A normal Open
+// would then delete the newer table files, which may hold the only copy of their rows.
 func (db *DB) checkPosition(dir string) error {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	p := pebbleOptions(db.opts, db.cache)
