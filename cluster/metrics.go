@@ -9,7 +9,8 @@ import (
 
 // UnansweredKeys returns how many keys this node has requested from a leader without getting an answer. These keys
 // may be wasted: if the leader did hand them out and only its answer got lost, no client ever receives them. The
-// leader cannot know that, so KeyspaceStats.Lost may not include these keys.
+// result is an upper bound for that waste. The leader cannot know that its answer got lost, so KeyspaceStats.Lost
+// may not include these keys.
 func (n *Node) UnansweredKeys() uint64 { return n.router.Unanswered() }
 
 // BridgeRaftMetrics registers the metrics of hashicorp/raft and raft-boltdb with a Prometheus registry. These

@@ -31,11 +31,13 @@ func (n *Node) Resume(ctx context.Context, idem *pb.IdempotencyKey) (Resumed, er
 
 // ResumeRolledBack tells the cluster that the disks of all nodes were rolled back to snapshots, so that it has
 // forgotten some keys that it issued. The cluster then takes the same precautions as after a recovery. In every key
-// space, it marks the keys that it may have issued as used. It also suspends small key spaces and the redemption of
-// voucher codes, until an admin resumes them. Unlike in a recovery, all members stay and keep running.
+// space, it marks a margin of keys as used, to cover the keys that it may have issued. The cluster also suspends
+// small key spaces and the redemption of voucher codes, until an admin resumes them. Unlike in a recovery, all
+// members stay and keep running.
 //
-// If the cluster is paused after a long downtime (see Config.MaxDowntime), ResumeRolledBack ends that pause. floors
-// may be empty, and idem may be nil.
+// If the cluster is paused after a long downtime (see Config.MaxDowntime), ResumeRolledBack ends that pause. It
+// also works without a pause. If the cluster may have issued more keys than the margin, pass floors. Otherwise
+// floors may be empty, and idem may be nil.
 //
 // The error is ErrRefused unless every member answers and follows the leader, because an absent node may have newer
 // data.

@@ -61,8 +61,9 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	//
 	// Do not remove the WAL file to save that time, because the flush also syncs Pebble's manifest (its list of
 	// files). Open deletes the files that the manifest no longer lists. If the previous process was killed before
-	// it synced the manifest, a power loss could bring back an older manifest that still needs those files. (A
-	// Checkpoint from another node needs no such sync, and so comes without the WAL file.)
+	// it synced the manifest, a power loss could bring back an older manifest that still needs those files. (Only a
+	// Checkpoint from another node comes without the WAL file. That is safe, because its files are durable
+	// already.)
 	var pdb *pebble.DB
 	var err error
 	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })

@@ -22,14 +22,14 @@ import (
 //
 // To find the fork, the node sends the cluster a sample of its leases. If the cluster has one of these leases, both
 // sides have applied that log entry and all earlier entries, so the fork is later. (It would be simpler to assume
-// that the fork is at the recovery that split the cluster. But a node that was restarted from a stale copy has
+// that the fork is at the recovery that split the cluster. But a node that was restarted from a stale copy may have
 // forked earlier.)
 //
 // The test can be fooled if both sides write an identical lease after the fork. That lease then seems to be from
 // before the fork, and is wrongly left out of the report. Normally, the timestamps of the two leases differ. But
 // timestamps never go back, so after a leader has written a time in the future, all entries get that same time.
-// Even then identical leases are unlikely, because each leader starts its first lease at a random key (except in
-// tests with Config.NoJumps).
+// Even then identical leases are unlikely, because a leader that is elected after a restart starts its first lease
+// at a random key (except in tests with Config.NoJumps).
 //
 // Some leases from before the fork must be reported anyway. For example, a caller takes keys with an idempotency
 // key before the fork, and later returns them to the cluster. A stale copy still has the stored answer, and hands

@@ -17,9 +17,9 @@ const lostDelay = time.Second
 // still in a leader's buffer when that leader's term ended. Every new leader runs CountLost. It returns when
 // all key spaces are up to date, or when ctx ends.
 //
-// The state machine counts a key space's lost keys only when the new leader first reserves or gives back keys of
-// that key space. In an idle key space, the leader does neither. So CountLost triggers the count with a command
-// that gives back zero keys.
+// The state machine counts a key space's lost keys as soon as the new leader reserves or gives back keys of that
+// key space. In an idle key space, the leader does neither. So CountLost triggers the count with a command that
+// gives back zero keys.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
 		cancelable.Sleep(ctx, lostDelay)

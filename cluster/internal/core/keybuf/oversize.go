@@ -28,8 +28,8 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer counts the keys of a lease as handed out. Call it after answering another node's request
-// that was too large for the buffer, and so got a lease (a reservation of keys) of its own.
+// RecordOversizeForPeer counts the keys of a lease as handed out. It is for another node's request that was too
+// large for the buffer, and so got a lease (a reservation of keys) of its own.
 //
 // This node cannot tell whether its response arrived, so it also marks the keys as unconfirmed. The mark affects
 // only the statistics, and only if this node loses leadership before it writes the count to the log. The

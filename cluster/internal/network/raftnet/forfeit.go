@@ -13,8 +13,8 @@ import (
 //
 // So a candidate whose member list changes forfeits its next election: it asks for no votes in that term.
 //
-// A candidate can receive a new list in two ways. One is a snapshot. The other is an append from the leader, if a
-// delayed leadership transfer (TimeoutNow) has made the node a candidate.
+// A candidate can receive a new list in two ways. One is a snapshot, which always counts as a new list. The other
+// is an append from the leader, if a delayed leadership transfer (TimeoutNow) has made the node a candidate.
 
 // A candidate that forfeits an election asks no other node for a vote, but raft may still count the
 // candidate's own vote. Could the candidate win with that vote alone? Only if the member list had a single

@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// ballot holds raft's term and vote for a log of format 3 (see layout.go). The term and the vote must be stored
-// together or not at all, but raft-boltdb writes only one key per transaction. So the whole ballot is stored as a
-// single value. The value has a checksum, because bbolt does not checksum its data.
+// ballot holds raft's term and vote for a log of format 3 (see layout.go). A vote consists of two values, its term
+// and its candidate. Both must be stored or neither, but raft-boltdb writes only one key per transaction. So the
+// whole ballot is stored as a single value. The value has a checksum, because bbolt does not checksum its data.
 type ballot struct {
 	Progress progress          // with this ballot; the first one has the number 0
 	Values   map[string][]byte // by raft's keys

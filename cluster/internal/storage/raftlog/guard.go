@@ -36,8 +36,9 @@ const (
 // A write that misses the deadline continues in the background, because a goroutine in fsync cannot be stopped. But
 // raft is told that the write failed, so guardedLog must roll the write back before the next one. For example, a
 // late write stores entries 11 to 15 of term 2. Raft believes that the log ends at 10, and later stores an entry 11
-// of term 3. Without a rollback, entries 12 to 15 of term 2 would follow it. After a restart, raft would see a log
-// that ends in term 2, and could vote for a candidate that lacks the acknowledged entry of term 3.
+// of term 3. Without a rollback, entries 12 to 15 of term 2 would follow it, which violates raft's log matching
+// property. After a restart, raft would see a log that ends in term 2, and could vote for a candidate that lacks
+// the acknowledged entry of term 3.
 //
 // So until the late write has returned and is rolled back, further writes fail at once, and reads see the log as
 // it was before that write. Reads matter because a follower acknowledges entries that it finds in its log,
