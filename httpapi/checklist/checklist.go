@@ -14,7 +14,7 @@
 //     could run out, move on to 7 digits, and repeat the keys of a lost key space of 7 digits.
 //   - The key space with the shortest keys resumes first. Suppose that it had moved on from 6 to 7 digits, and the
 //     disaster erased that. Only its file now shows which keys of 7 digits it issued. Another key space of 7 digits
-//     must not resume until kgs has read that file.
+//     must not resume until kgs has read that file, and has excluded those keys from that key space too.
 //   - Each key space resumes right after its own export, because the steps use the same file name for all exports.
 package checklist
 

@@ -122,8 +122,8 @@ func WithFloor(keyspace string, position uint64) Option {
 }
 
 // WithAutoFloor tells a restore that the cluster has lost writes, so it may have issued keys that it no longer knows
-// about. You need this option only to restore the cluster's own backup. For the backup of another cluster, kgs always
-// assumes lost writes.
+// about. The option matters only if you restore the cluster's own backup, and an ordinary restore does not need it.
+// For the backup of another cluster, kgs always assumes lost writes.
 //
 // To avoid issuing such keys again, the restore skips ("burns") a wide margin of keys in every key space, and suspends
 // the small key spaces; see KeyspaceChanges.Resume.

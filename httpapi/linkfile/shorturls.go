@@ -99,10 +99,13 @@ func (s *codes) isEmpty() bool {
 // name of a link. The column has two meanings. In an export of kgs, it says whether the link's key is an alias. In
 // other files, it holds the alias itself, and a link may well be named "no".
 //
-// If the row also has a value in the column "key", the word is a boolean. Otherwise the file may still be an export of
-// kgs from which somebody removed the keys. If its other columns suggest that, "true" and "false" count as booleans,
-// also when a spreadsheet has translated them, as in German "WAHR". Words for yes and no count as aliases, because
-// neither kgs nor a spreadsheet writes a boolean that way.
+// A typed format such as JSON shows which is meant, and in an export of another shortener the word is an alias. In
+// any other file, the word is a boolean if the row also has a value in the column "key".
+//
+// A file without such a value may still be an export of kgs from which somebody removed the keys. If its other
+// columns suggest that, "true" and "false" count as booleans, also when a spreadsheet has translated them, as in
+// German "WAHR". Words for yes and no count as aliases, because neither kgs nor a spreadsheet writes a boolean that
+// way.
 func (d *draft) isFlagAlias(word string) bool {
 	c := d.c
 	switch {

@@ -50,8 +50,8 @@ func FromInertSemicolons(cell string) string {
 }
 
 // urlEscape keeps a spreadsheet from reading part of a URL as a formula. Some spreadsheets start a new cell at a
-// semicolon, and would evaluate the "=1" in "/a;=1". So kgs replaces that semicolon with urlEscape, and exports "/a;
-// '=1".
+// semicolon, and would evaluate the "=1" in "/a;=1". So kgs replaces that semicolon with urlEscape, and exports
+// "/a; '=1".
 //
 // The escape contains a space, which no valid URL does. So an import never mistakes a part of a real URL for the
 // escape, and releases that do not know the escape refuse the row.

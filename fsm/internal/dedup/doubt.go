@@ -18,8 +18,9 @@ type IsSmall func(keyspace string) bool
 //
 // For example, node n1 stores an answer with keys for Ann, but the answer never reaches her. The cluster is then
 // recovered from n3, which lacks that log entry, and gives the same keys to Bob. Later n3 is lost too, and the
-// cluster is recovered from n1. Now the cluster has Ann's answer, and knows nothing of Bob. If Ann retried and got
-// the stored answer, she and Bob would have the same keys.
+// cluster is recovered from n1. Now the cluster has Ann's answer, and knows nothing of Bob. The admin's list of keys
+// in use has the keys, but does not say whose they are. If Ann retried and got the stored answer, she and Bob would
+// have the same keys.
 //
 // An answer is in doubt if it was stored before either of these events:
 //

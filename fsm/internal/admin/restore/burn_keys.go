@@ -39,8 +39,8 @@ func (f *filler) fillUsed(t store.Table) error {
 // HighWaterMark.
 //
 // The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For example,
-// if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for [100,
-// 150) and [200, 1000).
+// if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for
+// [100, 150) and [200, 1000).
 func (e *edit) burn(planned *plannedSpace) {
 	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -86,10 +86,9 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore replaces this cluster's key spaces with the backup's, drop this row of used keys. The row
-	// names its keys by number, and the numbers will stand for different keys afterwards. No issued key is
-	// forgotten: such a restore is only allowed if this cluster has never issued a key, so the row can only cover
-	// keys that a leader reserved but never handed out.
+	// If the restore replaces this cluster's key spaces with the backup's, drop this row of used keys. The row names
+	// its keys by number, and the numbers will stand for different keys afterwards. No issued key is forgotten:
+	// either a leader only reserved these keys and never handed them out, or the restore will be refused at its end.
 	//
 	// Restores by older releases may have no job (no BeginRestore), and these kept the row. A node that replays
 	// such a restore from the log must keep the row too, or its state hash would differ.

@@ -68,8 +68,8 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 // row for length 7, and previous is the row that the restore has planned for length 6.
 //
 // continueTier updates row as if the key space had grown in this cluster, so row gets the settings of previous. An
-// earlier recovery may also have had to give up more keys than length 6 had left. previous.NextBurned is that
-// excess, and row skips as many keys at its start.
+// earlier recovery, restore or floor may also have had to give up more keys than length 6 had left.
+// previous.NextBurned is that excess, and row skips as many keys at its start.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -123,9 +123,10 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 // case they were issued without a record. It begins at the HighWaterMark of the returned row, which is normally the
 // parameter row itself.
 //
-// For a backup of another cluster with the same key spaces (a related backup), the result is the backup's row. This
-// cluster's log records all of its own keys, so the margin only has to cover the keys that the other cluster issued
-// after the backup. So if an admin restores several related backups, their margins overlap instead of adding up.
+// For a related backup (one with the same first key space, see the top of this file), the result is the backup's row.
+// This cluster's log records all of its own keys, so the margin only has to cover the keys that the other cluster
+// issued after the backup. So if an admin restores several related backups, their margins overlap instead of adding
+// up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row

@@ -34,9 +34,9 @@ const maxSpared = 8192
 // leader skips some keys, and normally the log proves that nobody received them. own and backed are the cluster's
 // and the backup's row for one key space and key length.
 //
-// The log proves nothing if keys may also have been issued in lost entries or by another cluster. So maySpare
-// returns false if the backup is newer than the log, or if the admin has asked to give up all keys below a position
-// (a floor).
+// The log proves nothing if keys may also have been issued in lost entries or by another cluster. So maySpare returns
+// false at any sign of that, for example if the backup is newer than the log, or if the admin has asked to give up
+// all keys below a position (a floor).
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&

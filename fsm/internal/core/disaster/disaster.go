@@ -46,8 +46,8 @@
 //  6. In a suspended key space, the margin only guards against keys that the admin's list misses. So kgs
 //     limits the margin to half of the remaining keys ([Cap]). It burns more only if the admin gives a higher
 //     floor.
-//  7. After a disaster, a caller cannot get or give back keys that now belong to somebody else. The next section
-//     says how kgs prevents that.
+//  7. After a disaster, a retry does not get stored keys of a small key space, and an old receipt cannot give back
+//     keys that now belong to somebody else. The next section explains both.
 //
 // # Retries and receipts from before a disaster
 //

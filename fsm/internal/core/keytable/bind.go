@@ -250,10 +250,10 @@ func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.
 // that the caller received the key before the loss. That harms nobody else, because kgs never issues a burned key
 // again.
 //
-// But the caller may have given the key back, and a later lease (reservation) may have given it to somebody else.
-// So provesBurned rejects a receipt that is older than the key's last known lease (see
-// [receipts.NamesLastHolder]). If a restore burned the key while it was leased, the key's row still has the id of
-// that lease. Otherwise the id is 0.
+// But the caller may have given the key back, and a later lease (reservation) may have given it to somebody else. So
+// provesBurned rejects a receipt that is older than the key's last known lease (see [receipts.NamesLastHolder]). If
+// the key was leased in a backup that was then restored, the burned row still has the id of that lease. Other burned
+// rows have the id 0.
 func (t *Tables) provesBurned(op *pb.CreateLink, tier *tier, pos uint64) bool {
 	state := t.tx.State
 	row := tier.holderAt(pos)

@@ -131,13 +131,13 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	// The key is burned, and the table held_keys, where a restore saves leases, has no lease for it. There are
-	// two explanations:
+	// The key is burned, and the table held_keys, where a restore saves leases, has no lease for it. If
+	// state.Recoveries has no record that is newer than the lease, no restore has erased the lease, so the caller
+	// gave the key back. Otherwise there are two explanations:
 	//
-	//   - A restore erased the lease. Such a restore is recorded in state.Recoveries, so this case requires a
-	//     record there that is newer than the lease.
-	//   - The caller gave the key back, and a recovery from a surviving node burned the key afterwards. (A
-	//     recovery never burns a key that is still leased.)
+	//   - A restore erased the lease. Every restore that does not save the leases is recorded in state.Recoveries.
+	//   - The caller gave the key back, and the key was burned afterwards. That is certain if a recovery from a
+	//     surviving node burned the key, because a recovery never burns a key that is still leased.
 	//
 	// state.Recoveries records both restores and recoveries, so tell them apart by the log index in the burned
 	// row. A recovery writes its own index there, whereas a restore's rows normally have an earlier index than

@@ -144,8 +144,9 @@ func openFirstHalf(linkSecret, signed []byte) (Receipt, error) {
 // that the key may have gone to somebody else. If the holder gave the key back in the lost entries,
 // NamesLastHolder cannot notice that.
 //
-// signer has the secret that signed r. knownLease is the id of the lease (reservation) that had the key when a
-// restore or a recovery burned the key (marked it as used for good). It is 0 if the key was in no lease then.
+// signer has the secret that signed r. The key is burned (marked as used for good), and knownLease is the id of the
+// lease (reservation) that its row still names. Only a restore keeps that id, for keys that were leased in the
+// backup. knownLease is 0 for other keys, such as those that were free or had been given back.
 //
 // For example, the surviving log ends with lease 7, and knownLease is 0:
 //

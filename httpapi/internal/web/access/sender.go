@@ -58,11 +58,11 @@ func bearerOfKey(c echo.Context, key string) fsm.Bearer {
 // noteDefaultKeyspace keeps a retry from getting keys of the wrong key space while an admin turns authentication on.
 // Call it for each request that names no key space.
 //
-// During that change, some nodes require tokens and others do not. Suppose that a client's token is limited to the key
-// space "orders", and the client asks for keys without naming a key space. Its first attempt reaches a node that
-// ignores tokens, and is served from the default key space. The answer is stored as key numbers, not as text. The retry
-// reaches a node that requires tokens, and so assumes "orders". That node would turn the stored numbers into keys of
-// "orders", which were never issued to this client.
+// During that change, some nodes require tokens and others do not. Suppose that a client's token is limited to the
+// key space "orders", and the client asks for keys without naming a key space. Its first attempt reaches a node that
+// requires no token, and is served from the default key space. The answer is stored as key numbers, not as text. The
+// retry reaches a node that requires tokens, and so assumes "orders". That node would turn the stored numbers into
+// keys of "orders", which were never issued to this client.
 //
 // To prevent that, noteDefaultKeyspace makes the first node forget the token's key spaces. "orders" is then missing
 // from that node's fingerprint of the request, the hash that a retry must match. The second node computes a different

@@ -101,9 +101,9 @@ func (r *run) confirmIfShort() error {
 
 // confirmNoKeys asks the user to confirm that no keys are in use, and returns an error without that confirmation.
 //
-// To resume a suspended key space, the user supplies a file of the keys in use, so that kgs does not issue them again.
-// confirmNoKeys is called if that file has no key of the length that the key space currently issues. Such a file is
-// probably wrong:
+// To resume a suspended key space, the user supplies a file of the keys in use, so that kgs does not issue them
+// again. confirmNoKeys is called if that file has no keys, or only keys that are longer than those that the key space
+// currently issues. Such a file is probably wrong:
 //   - If the file has no keys at all, the export that wrote it may have failed.
 //   - If the file has only longer keys, it may hold the wrong column. For example, a timestamp can pass for a long
 //     numeric key.

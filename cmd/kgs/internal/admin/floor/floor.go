@@ -62,8 +62,8 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 }
 
 // shareBelow estimates what fraction of its remaining keys the key space k would lose if an admin set a floor at
-// position. A key space numbers its keys in the order in which it issues them, shortest keys first. A floor discards
-// all free keys whose numbers are below the floor.
+// position. A key space numbers its keys in one sequence through all key lengths, shortest keys first. A floor
+// discards all free keys whose numbers are below the floor.
 //
 // For example, if 1,000 numbers are still free and 250 of them lie below position, the result is 0.25. Some free
 // numbers will never be issued, because an admin excluded the key or a user chose it as a link's name. Such keys are

@@ -14,8 +14,9 @@ import (
 // creates a quarter fewer links in batches. So a small heap runs with GOGC=800, and may grow to nine times its live
 // data.
 //
-// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node lowers
-// GOGC until at most 256 MiB of garbage (the constant room) builds up between two collections.
+// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node
+// lowers GOGC until at most 256 MiB of garbage (the constant room) builds up between two collections. GOGC never
+// falls below 25, so more garbage builds up above 1 GiB of live data.
 const (
 	maxPercent = 800
 	minPercent = 25

@@ -56,8 +56,9 @@ func (m Misspelling) String() string {
 // LosesSetting reports whether a misspelled environment variable has probably cost the user a setting, as with
 // KGS_BACKUPDIR for KGS_BACKUP_DIR. All of these must hold:
 //
-//   - The name is almost certainly a typo. That rules out names that resemble a short setting, and names that are only
-//     the start of a setting, because a script may use KGS_BIN or KGS_BACKUP for its own purposes.
+//   - The name is almost certainly a typo. That rules out names that resemble a short setting, and names that are
+//     over two characters shorter than the setting, because a script may use KGS_BIN or KGS_BACKUP for its own
+//     purposes.
 //   - The variable's value differs from the setting's default.
 //   - The setting still has its default value.
 func (m Misspelling) LosesSetting() bool {
