@@ -168,7 +168,7 @@ bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECO
 bench-growth: ## curves over links, nodes, clients, used keys, aliases, exclusions; up to LINKS (1000000) links, some curves: ONLY=REGEXP
 	export KGS_BENCH_GROWTH=1; $(BENCH) -run TestGrowth
 
-bench-aged: ## the tables of docs/benchmarks.md: LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP
+bench-aged: ## lists, reports and redirects on LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP
 	export KGS_BENCH_AGED=1 KGS_BENCH_DAYS='$(DAYS)'; $(BENCH) -run TestAged
 
 bench-large: ## joins, a failover, and restores into the same and a new cluster, with LINKS (50000000) links, which stay in bin/large; some steps: ONLY=REGEXP

@@ -6,6 +6,7 @@
 //	make bench-large    joins, a failover, a backup, and its restore into the same and a new cluster, with 50 million links
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
 //	make bench-breadth  the CPU time of each operation that users call, through each interface, at two sizes
+//	make bench-records  the memory of idempotency records, and the speed of writes while the records expire
 //	make bench-overload one, three and ten times the capacity of each kind of request
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
@@ -84,6 +85,8 @@
 //   - For single keys, net/http takes three quarters of the leader's time.
 //   - Redis pops keys that were made beforehand, while kgs encrypts them. Lookup tables serve short keys.
 //     Longer ones need ten blocks of AES each, on several cores, and that work yields to other processes.
+//   - A new link waits for a sync at the leader and at a follower. These syncs run in parallel, but under load, the
+//     link first waits for the syncs of the previous log entry.
 //   - Pebble's compactions delay some new links by tens of milliseconds.
 //   - All nodes execute every link, while Postgres's standbys only replay pages. With an idempotency key,
 //     each link writes four rows instead of two. An import costs more again, because the records of its rows

@@ -16,7 +16,7 @@ import (
 
 const largeMemory = 2048 // MiB
 
-// TestLarge implements make bench-large. It prints a table of docs/benchmarks.md. It fails if a
+// TestLarge implements make bench-large. It prints the times and sizes that admins plan with. It fails if a
 // request fails, a link is wrong, a node exceeds its memory budget, or a node needs a snapshot
 // except to join.
 //
