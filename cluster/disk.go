@@ -22,8 +22,8 @@ type Disk interface {
 // write is on disk when it returns nil. After an error it may or may not be.
 type Log raftlog.Log
 
-// OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The log begins a
-// new file after segmentBytes; 0 means 16 MiB.
+// OpenLog opens or creates raft's write-ahead log in dir. Use it to implement a custom Disk with its own file
+// system. The log begins a new file after segmentBytes; 0 means 16 MiB.
 //
 // Do not use OpenLog on a directory that the default Disk has used. The default Disk keeps raft's term and vote in
 // a separate bbolt file. The log that OpenLog returns keeps both in its own files, and would not read that bbolt

@@ -48,16 +48,18 @@
 // A key space is a set of keys with one alphabet and format; "" names the default one. [Node.TakeKeys] issues
 // keys from a key space, with a receipt that lets the caller return unused keys.
 //
-// Such a request normally writes nothing to the log. The leader leases keys in advance: one log entry moves many
-// keys to the table used_keys. The leader then hands these keys out from a buffer in memory (package keybuf). A
-// follower forwards the request to the leader (package forward). Three kinds of request need a log entry of their
-// own: requests for voucher codes, very large requests, and requests whose retry must get the same keys.
+// Such a request normally writes nothing to the log. The leader reserves (leases) keys in advance: one log entry
+// marks many keys as used, by moving them to the table used_keys. The leader then hands these keys out from a
+// buffer in memory (package keybuf). A follower forwards the request to the leader (package forward). Three kinds
+// of request need a log entry of their own: requests for voucher codes, very large requests, and requests whose
+// retry must get the same keys.
 //
 // # A write
 //
-// The node gives the command a request id and forwards it to the leader, and to the next leader after an
-// election. The leader adds a key if the command creates a link, and combines all waiting commands into one
-// log entry. The node answers once it has applied that entry itself.
+// A write is a command for the state machine. The node that receives it gives it a request id and forwards it to
+// the leader. After an election, the node sends it again to the new leader. The leader adds a key if the command
+// creates a link, and combines all waiting commands into one log entry. The node answers once it has applied that
+// entry itself.
 //
 // # A read
 //
@@ -72,8 +74,8 @@
 //     nodes that both believe they lead still have different keys in their buffers.
 //   - A write that may have reached the log is never reported as failed. It is retried with its
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
-//   - A node that has lost its data directory has forgotten its votes and its log, so it may not vote as the member
-//     that it was (package internal/storage/identity).
+//   - A node that has lost its data directory has forgotten its votes and its log. So it may not vote again under
+//     its former identity (package internal/storage/identity).
 //
 // A network partition cannot turn a cluster into two, but a recovery can. In a recovery, an admin makes one
 // surviving node the only member. Suppose that the other nodes run again later, and are a majority of the old
@@ -89,8 +91,8 @@
 //     a node numbers its commands within a session, and each command also acknowledges earlier answers. For
 //     example, command 10 may say that the node has received all answers up to number 7. The state machine then
 //     forgets those answers, and so remembers only the commands in flight.
-//   - Keys taken with an Idempotency-Key do not come from the buffer. They are leased in the
-//     log entry that stores the answer.
+//   - Keys that are requested with an Idempotency-Key do not come from the buffer, because a retry must get the
+//     same keys. One log entry both leases these keys and stores the answer for retries.
 //   - A node acknowledges a write only after it has applied the write itself, so that the client's next read sees
 //     the write. If the node cannot apply the write before the deadline, it reports the outcome as unknown,
 //     although the write succeeded.

@@ -55,8 +55,8 @@ func (n *Node) startRaft() error {
 	// node from granting such votes to other nodes.
 	//
 	// That is not enough if an old list has this id as its only voter. The node could then elect itself without
-	// sending or receiving a vote request. So HideSoleVote changes such a list when raft reads it, and shows the
-	// node as a non-voter.
+	// sending or receiving a vote request. So when raft reads such a list from the log, HideSoleVote makes the node
+	// appear in it as a non-voter.
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,

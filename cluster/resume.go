@@ -36,8 +36,10 @@ func (n *Node) Resume(ctx context.Context, idem *pb.IdempotencyKey) (Resumed, er
 // members stay and keep running.
 //
 // If the cluster is paused after a long downtime (see Config.MaxDowntime), ResumeRolledBack ends that pause. It
-// also works without a pause. If the cluster may have issued more keys than the margin, pass floors. Otherwise
-// floors may be empty, and idem may be nil.
+// also works without a pause.
+//
+// If the cluster may have issued more keys than the margin covers, pass floors: positions (key numbers) below which
+// no more keys are issued. Otherwise floors may be empty. idem may be nil.
 //
 // The error is ErrRefused unless every member answers and follows the leader, because an absent node may have newer
 // data.

@@ -16,9 +16,9 @@ import (
 // ErrNoTokens is the error of Open if Config.OnlyWithTokens keeps the node from starting.
 var ErrNoTokens = errors.New("the cluster does not require tokens")
 
-// Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. If this node does not
-// know the token's id, the node catches up with the leader and looks again. Concurrent calls share one request to
-// the leader, so invalid tokens cannot overload it. An error means that this node could not catch up.
+// Authenticate returns who holds a token (its bearer), or the zero Bearer if the token is invalid. If this node
+// does not know the token's id, the node catches up with the leader and looks again. Concurrent calls share one
+// request to the leader, so invalid tokens cannot overload it. An error means that this node could not catch up.
 func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
 	return n.tokens.Authenticate(ctx, token)
 }
@@ -108,10 +108,10 @@ func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	return n.tokens.Required(ctx, change)
 }
 
-// ExpectTokens makes sure that an admin token exists, for a front end that requires tokens although the node's own
-// settings may not. Whenever the node leads and the cluster has no admin token, the node creates one, and writes it
-// to admin.token in its data directory. ExpectTokens does not change the result of TokensRequired, so it does not
-// affect other front ends.
+// ExpectTokens makes sure that an admin token exists. Call it if a front end, such as an HTTP server, requires
+// tokens by its own rule, even when the node's settings do not. Whenever the node leads and the cluster has no
+// admin token, the node creates one, and writes it to admin.token in its data directory. ExpectTokens does not
+// change the result of TokensRequired, so it does not affect other front ends.
 func (n *Node) ExpectTokens() { n.tokens.Expect() }
 
 // AdminTokenPlace says where an admin can get a token. It does not contain the token. Its paths are absolute.

@@ -17,16 +17,16 @@ import (
 // This file decides whether a node that rejoins its cluster must report the keys and voucher codes in its old data
 // directory. The cluster burns the reported keys: it marks them as used for good.
 //
-// Invariant: if a node has served apart from its cluster, as in a split brain, the node reports before it moves its
-// old data directory aside, provided that the directory is readable. Otherwise the cluster would issue the same
-// keys again.
+// Invariant: a node that has served clients apart from its cluster, as in a split brain, reports before it moves
+// its old data directory aside. Otherwise the cluster would issue the same keys again. The invariant holds only if
+// that directory is readable.
 //
-// A needless report does harm, because it can burn keys that callers have since returned to the cluster. So the
-// node first compares its old log with the leader's log:
+// But a needless report does harm. Callers may have given some of the keys back for reuse, and burning would waste
+// these keys. So the node first compares its old log with the leader's log, by two rules:
 //
 //   - If the leader has the old log's last entry, the leader has all earlier entries too. The node reports nothing.
-//   - If the leader has a different entry at the index of a committed entry of the old log, the node has served
-//     apart, and reports.
+//   - If the old log has a committed entry, and the leader has a different entry at that index, the node has served
+//     apart. The node reports.
 //
 // The first rule is only valid if the old log does not mix entries from both sides of a split brain. Normally the
 // sides cannot mix, because a node stops before a leader overwrites an entry that the node has applied
@@ -47,9 +47,9 @@ import (
 //     three.
 //
 // Under these rules, a node that was started from a stale copy may report although it never served. That cannot be
-// avoided, because the node may look exactly like one that must report. Suppose that a majority was rolled back,
-// and one follower stayed intact. That follower can have the same terms and member list as a stale copy, but it
-// alone knows the keys that were issued before the rollback.
+// avoided, because such a node can look exactly like one that must report. Suppose that a majority was rolled back,
+// and one follower stayed intact. That follower must report, because it alone knows the keys that were issued
+// before the rollback. Yet it can have the same terms and member list as a stale copy.
 //
 // Here is an example of a needless report. A caller takes 50,000 keys, an admin takes a snapshot of a follower's
 // VM, and the caller returns the keys. If the follower later rejoins from that snapshot and reports, the cluster
@@ -57,9 +57,9 @@ import (
 //
 // In one rare case, a needless report also makes the cluster suspend the redemption of voucher codes. A report
 // lists only the newest 10,000 redemptions. If the cluster has none of these, it assumes that it lacks older
-// redemptions too (codes.Reader.Lacks). That assumption is wrong if the cluster once lost more than 10,000
-// redemptions and an admin repeated them all: the repeated redemptions have new timestamps, and so do not match the
-// report.
+// redemptions too (codes.Reader.Lacks). Now suppose that the cluster once lost more than 10,000 redemptions, and an
+// admin repeated them all. The cluster lacks nothing, but the repeated redemptions have new timestamps, and so do
+// not match the report.
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

@@ -22,9 +22,9 @@ func (s *Stopped) DeclareCopy() (cluster string) {
 // node's address, and checks whether the original node answers there. If the answering node requires TLS, IsCopy
 // can only check that its certificate has the same node id.
 //
-// IsCopy always dials, even if the directory was already found to be a copy when it was last started. The original
-// may have been lost since then, and the copy may be all that is left. Recovering it is then a real disaster
-// recovery, which must suspend the small key spaces (see Recover).
+// IsCopy dials even if an earlier start already found the directory to be a copy. The original node may have been
+// lost since then, so that the copy is all that is left. Recovering the copy is then a real disaster recovery, and
+// needs the precautions that Recover skips for a copy.
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })

@@ -33,15 +33,15 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 	return d.plan.DropChecks()
 }
 
-// isOutvoted reports whether this node's state is probably corrupt, because most voters have a different state. A
-// voter stops when its state differs from the leader's, and tells the other nodes. If most voters stop like that
-// while this node keeps running, this node records the event in its stable store. isOutvoted reads that record.
+// isOutvoted reports whether this node's state is probably corrupt, because most voters had a different state. A
+// voter whose state differs from the leader's tells the other nodes, and stops. If a running node hears that from
+// most voters, it records the event in its stable store. isOutvoted reads that record.
 //
 // isOutvoted ignores the record in two cases:
 //
 //   - The log has an entry of a later term, which shows that the cluster has worked since.
-//   - This node has also found that its state differs from the leader's. It may have written the record just before
-//     it stopped like the other voters.
+//   - This node's state differs from the leader's too. The node is then one of the voters that stopped, and may
+//     have written the record just before its own stop.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

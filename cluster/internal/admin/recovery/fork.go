@@ -25,11 +25,13 @@ import (
 // that the fork is at the recovery that split the cluster. But a node that was restarted from a stale copy may have
 // forked earlier.)
 //
-// The test can be fooled if both sides write an identical lease after the fork. That lease then seems to be from
-// before the fork, and is wrongly left out of the report. Normally, the timestamps of the two leases differ. But
-// timestamps never go back, so after a leader has written a time in the future, all entries get that same time.
-// Even then identical leases are unlikely, because a leader that is elected after a restart starts its first lease
-// at a random key (except in tests with Config.NoJumps).
+// This method fails if both sides write an identical lease after the fork. That lease then seems to be from before
+// the fork, and is wrongly left out of the report. Two things make identical leases unlikely:
+//
+//   - Their timestamps normally differ. The exception is a cluster whose leader once wrote a time in the future.
+//     Timestamps never go back, so the following entries all get that same time.
+//   - Their keys normally differ, because a leader that is elected after a restart starts its first lease at a
+//     random key (except in tests with Config.NoJumps).
 //
 // Some leases from before the fork must be reported anyway. For example, a caller takes keys with an idempotency
 // key before the fork, and later returns them to the cluster. A stale copy still has the stored answer, and hands
@@ -60,10 +62,10 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
 }
 
-// findReplays finds the leases (batches of reserved keys) that this node may have handed out a second time. That
-// happens if a client retries a request with an idempotency key, and the node replays its stored answer. Only
-// replays after the fork matter, which is the point where the node's log split from the cluster's. The returned
-// function reports whether a given lease may have been replayed.
+// findReplays returns a function that reports whether a lease (a batch of reserved keys) may have been replayed. In
+// a replay, a client retries a request with an idempotency key, and the node hands out the same keys again from its
+// stored answer. Only replays after the fork matter. The fork is the point where the node's log split from the
+// cluster's.
 //
 // A replay is possible only if both of these hold:
 //

@@ -18,17 +18,17 @@ import (
 // Recover adds two entries to the log:
 //
 //   - A raft configuration with only this node. It lets the node elect itself and commit all earlier entries.
-//   - A command that removes the other nodes, and burns the keys that they may have issued in entries that this
-//     node lacks. Burned keys are never issued. Unless the node is a copy (see DeclareCopy), the command also
-//     suspends the small key spaces (under ten billion keys), which then issue no keys until an admin resumes
-//     them.
+//   - A command that removes the other nodes. Those nodes may have issued keys in log entries that this node lacks,
+//     so the command also burns such keys, which are then never issued. Unless the node is a copy (see
+//     DeclareCopy), the command also suspends the small key spaces (under ten billion keys). They then issue no
+//     keys until an admin resumes them.
 //
 // A crash leaves both entries or neither. If both are there, the next Open normally completes the recovery by
 // recording it in the identity file. But if Recover was repairing damage or recovering a copy, the admin must run
 // it again.
 //
-// floors may give a floor for each key space: a position (key number) below which all unused keys are burned.
-// Giving a floor has a second effect. If the removed nodes later run again and meet this node, one side must stop.
+// floors may give a floor for each key space: a position (key number) below which all unused keys are burned. A
+// floor also decides a later split brain. If the removed nodes run again and meet this node, one side must stop.
 // With a floor, this node wins, and the removed nodes stop.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member, has lost no entry, and

@@ -5,10 +5,13 @@
 // the raft log in parts. Every node then builds the new state in the background. When the nodes are ready,
 // the leader proposes the switch to the new state. If they cannot get ready, the leader aborts the job.
 //
-// If the node that accepted the backup stops while it writes the parts, the job fails after 10 s. The job
-// also fails if the leader or a majority cannot build the new state. If only a follower is down, has a full
-// disk, or is stuck for 10 s, the other nodes switch without it, and that follower catches up later. They wait
-// up to 10 minutes for a follower that is slow but makes progress.
+// Failures have these effects:
+//
+//   - If the node that accepted the backup stops while it writes the parts, the job fails after 10 s.
+//   - If the leader or a majority cannot build the new state, the job fails.
+//   - If only a follower is down, has a full disk, or is stuck for 10 s, the other nodes switch without it. That
+//     follower catches up later.
+//   - If a follower is slow but makes progress, the other nodes wait for it for up to 10 minutes.
 //
 // While a node builds the new state, it remembers each row that clients change, so that it can copy these changes
 // into the new state. That memory is limited: if clients create about a million links meanwhile, the node may have

@@ -30,12 +30,12 @@ import (
 //
 //   - Tokens are required, but no admin token is valid, because the cluster is new or all have expired. The
 //     leader then creates one, unless the operator has supplied one (supplied.go).
-//   - A node's data directory contains a file admin.token.request. That node then creates one, because an
-//     operator who can write to the directory is entitled to an admin token.
+//   - An operator requests a token by creating the file admin.token.request in a node's data directory. That node
+//     then creates the token, because anybody who can write to the directory is entitled to one.
 //
 // The token's text is stored only in the data directory of the node that creates it. The node writes the text to
-// admin.token.new, proposes the token, and renames the file to admin.token once the state has the token. If the
-// node is killed on the way:
+// admin.token.new, proposes the token, and renames the file to admin.token once the state has the token. The table
+// shows what happens if the node is killed between these steps:
 //
 //	killed                             when the node starts again
 //	before admin.token.new is synced   the file contains no token; the next leader creates one
@@ -174,9 +174,9 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 // acceptRequest generates the admin token that the operator has requested, writes it to the file at the path
 // pending, and returns it. It returns "" if the operator has withdrawn the request.
 //
-// acceptRequest waits for a leader before it writes the file. Once the file exists, the token may be created
-// whenever a leader appears, so an operator who withdraws the request cannot know the outcome. Because of the wait,
-// a request that is made and withdrawn during an outage certainly creates no token.
+// acceptRequest waits for a leader before it writes the file, so that a request that is made and withdrawn during
+// an outage creates no token. If acceptRequest wrote the file at once, the token could still be created whenever a
+// leader appears, and the operator could not know whether the withdrawal had worked.
 func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
 	if err := a.catchUp(ctx); err != nil {
 		return "", err

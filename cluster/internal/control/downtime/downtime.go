@@ -54,8 +54,9 @@ func NewProcess(limit time.Duration, now func() time.Time) Process {
 // NewLeader returns the facts that a new leader puts into its first log entry: when its process started, and its
 // limit for a downtime. The state machine uses them to detect that the cluster was down.
 //
-// A start time that is too late makes the downtime look longer, and could pause the cluster needlessly. So
-// NewLeader determines the start time in two ways, and takes the earlier result:
+// The state machine only pauses the cluster if the leader's process started after the last timestamp that the state
+// has recorded. So a start time that is too late could cause a needless pause. NewLeader therefore determines the
+// start time in two ways, and takes the earlier result:
 //
 //   - The wall clock's reading when the process started. This is too late if the clock was ahead at that time.
 //   - The current time minus the process's uptime. This is too late if the machine was suspended, because the
@@ -80,8 +81,9 @@ type Leader struct {
 const recheckAfter = time.Second
 
 // Prepare runs before a new leader serves. If the log's last entry is old, Prepare writes an empty entry, which
-// lets the state machine detect a long downtime and pause the cluster. So even the first read shows the pause.
-// After an ordinary failover the last entry is recent, and Prepare writes nothing.
+// lets the state machine detect a long downtime and pause the cluster. The pause thus begins before the first
+// request, so even the first read shows it. After an ordinary failover the last entry is recent, and Prepare writes
+// nothing.
 //
 // If the write fails, no harm is done: the next entry triggers the same check before it issues any keys.
 func (l *Leader) Prepare(ctx context.Context) {

@@ -1,6 +1,6 @@
-// Package failover starts an election as soon as the leader is gone, instead of waiting for raft's timeouts.
-// It remembers only which connections were closed and the result of its last probe, and never writes to the
-// log.
+// Package failover starts an election as soon as the leader is gone, instead of waiting for raft's timeouts. The
+// package keeps little state (which connections were closed, and the result of its last check of the leader), and
+// never writes to the log.
 //
 // If the leader's process dies, its connections and its port close, so the followers notice at once. If the
 // leader's machine vanishes, nothing closes, and the leader only falls silent. A silent leader counts as gone
@@ -300,9 +300,9 @@ func (d *Detector) turnAmong(agree []survivor) (turn int, fit bool) {
 // verdict returns this node's answer to a voter that asks whether the leader is gone. The answer also says where
 // this node's log ends, and the voters use that to decide who campaigns first.
 //
-// Once verdict has answered that the leader is gone, it stores the answer and repeats it for a while (evidenceAge),
-// even if this node's log grows meanwhile. If two voters saw different ends of the log, they could disagree about
-// who campaigns first, and split the vote.
+// Two voters that ask should get the same answer. If they saw different ends of this node's log, they could
+// disagree about who campaigns first, and split the vote. So once verdict has answered that the leader is gone, it
+// repeats the whole answer for a while (evidenceAge), even if the log grows meanwhile.
 func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneResponse {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -336,9 +336,11 @@ func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.Gone
 }
 
 // isReplacing reports whether this node has recently found the given leader gone, and the election of a successor
-// has begun. The node must then keep answering that the leader is gone. Voters campaign in turn, and only those
-// that found the leader gone get a turn. So if this node changed its answer, a voter that asks late would not wait
-// for this node's turn, and both could campaign at once.
+// has begun. The node must then keep answering that the leader is gone.
+//
+// The reason is that voters campaign in turn, and give a turn only to those that answered "gone". Suppose that this
+// node is about to campaign, but tells a voter that asks late that the leader is not gone. That voter would not
+// wait for this node's turn, and both could campaign at once.
 func (d *Detector) isReplacing(leader forward.Ref) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

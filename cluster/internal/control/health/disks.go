@@ -70,9 +70,9 @@ type DisksConfig struct {
 //   - Without such a majority, the leader keeps leading, and refuses commands at once with ErrDiskFull. The
 //     commands were never proposed, so they certainly had no effect. Reads still work.
 //   - A node whose disk is full, or whose log accepts no writes, leaves elections to the others.
-//   - A full disk still has a reserve of free space. If that reserve runs low too, the disk is completely full.
-//     The node's log then rejects commands from any leader, so that votes, flushes and compactions still have
-//     space (disk.Guard.Admit).
+//   - A disk that counts as full still has some free space, which is called the reserve. If that reserve runs low
+//     too, the disk counts as completely full. The node's log then rejects commands from any leader, to leave the
+//     last space for votes, flushes and compactions (disk.Guard.Admit).
 //
 // All of this ends automatically when there is free space again.
 type Disks struct {
@@ -105,10 +105,12 @@ func (d *Disks) CheckSpace() error {
 
 // Admit returns an error if the disks are too full for a call to be written to the log.
 //
-// Some calls are accepted as long as this node's log can store an entry at all: those that return keys, abort a
-// restore or drop expired records, and the empty entries that an idle leader writes. The empty entries show that
-// the cluster is running. Without them, the log would have a gap in time while the disks are full, and after a
-// restart the cluster would mistake that gap for a long downtime.
+// Some calls are accepted even on a full disk, as long as this node's log can store an entry at all:
+//
+//   - Calls that return keys, abort a restore or drop expired records.
+//   - The empty entries that an idle leader writes to show that the cluster is running. Without them, the log would
+//     have no timestamps from the time in which the disks were full. After a restart, the cluster would mistake
+//     that time for a long downtime.
 func (d *Disks) Admit(c *propose.Call) error {
 	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() || c.DropsRecords() || c.KeepsAlive() {
 		return err

@@ -14,7 +14,8 @@
 //   - [Divergence] reports members whose state differs from the leader's.
 //   - [Ports] reports members that accept no new connections.
 //
-// The cluster's status judges a node differently than the readiness probe does. In the status:
+// The readiness probe tells whether one node is ready for requests. The cluster's status lists the health of all
+// members, and its rules differ from the probe's in these points:
 //
 //   - A short election makes no node unhealthy.
 //   - A node is unhealthy while it shuts down, or if the node that reports the status cannot reach it.

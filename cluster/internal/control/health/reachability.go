@@ -27,7 +27,7 @@ const (
 
 var errOtherProcess = errors.New("another process answers with the leader's id; stop that process")
 
-// Reachability finds out to which voters this node can send RPCs. Raft's own traffic only shows that the leader
+// Reachability finds out which voters this node can reach with RPCs. Raft's own traffic only shows that the leader
 // reaches its followers. But a follower must also reach the leader, to forward requests, and must reach the other
 // followers, for the next election.
 type Reachability struct {

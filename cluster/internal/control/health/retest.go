@@ -40,9 +40,9 @@ type waitingPolls map[raft.ServerID]uint
 // fault can show that it can write its log again. Call it once after each poll of the members. last is the leader's
 // last log index.
 //
-// isRetestDue counts the polls at which each member needed such an entry, and returns true at the 1st, 2nd, 4th,
-// 8th and so on. Without this backoff, a lasting fault would fill an idle log with barriers. That would slow down
-// linearizable reads, which search the log backwards for the last command.
+// A lasting fault must not fill an idle log with barriers. That would slow down linearizable reads, which search
+// the log backwards for the last command. So isRetestDue backs off: it counts the polls at which a member needed a
+// barrier, and returns true at the 1st, 2nd, 4th, 8th and so on.
 func (w *waitingPolls) isRetestDue(members []peers.Member, last uint64) bool {
 	next := waitingPolls{}
 	isDue := false

@@ -68,9 +68,10 @@ func (m *Monitor) CommitStall() time.Duration {
 // watchStart sets m.stranded if a starting node has found no majority for a while. Such a node no longer counts as
 // starting. It serves redirects from the state on its disk, because it may be the only node that is still running.
 //
-// watchStart does not set m.stranded if the cluster may be working without this node, for example because the
-// node's own settings are wrong. A stranded node passes the health check for redirects (/readyz/redirects). So a
-// rolling update would take the misconfigured node for healthy, and go on to stop the next node.
+// A stranded node passes the health check for redirects (/readyz/redirects). That would be harmful if the cluster
+// works and only this node is cut off, for example by its own wrong settings: a rolling update would take the node
+// for healthy, and go on to stop the next node. So watchStart does not set m.stranded if the cluster may be working
+// without this node.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	// Such a node cannot redirect, with or without a majority.
 	if why := m.whyUnmigrated(); why != "" {

@@ -7,10 +7,12 @@ import (
 )
 
 // addressBook has the actual addresses of members that have moved, while raft's configuration still has their old
-// addresses. Only a leader can update the configuration, and the nodes may need the new addresses to elect one.
+// addresses. The nodes cannot wait for the configuration to be updated: only a leader can do that, and they may
+// need the new addresses to elect a leader.
 //
-// An address that a peer reports is only a hint where to probe. The member counts as moved once a probe has
-// failed to find it at its configured address, and has found it at the new address.
+// An address that a peer reports is only a hint, which this node checks with a probe (a trial handshake). The
+// member counts as moved once probes have failed to find it at its configured address, and have found it at the new
+// address.
 type addressBook struct {
 	mu sync.Mutex
 

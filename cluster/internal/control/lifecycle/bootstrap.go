@@ -24,10 +24,11 @@ import (
 //   - All other initial nodes are new, and have the same list of initial nodes.
 //   - It has waited for one heartbeat timeout, and no existing cluster has dialed it.
 //
-// If the cluster already exists, an empty initial node joins it instead. For joining, the node's list of initial
-// nodes need not match the members' lists: an admin may have changed the list, and running members keep the old one
-// until they restart. If the node was a member before, the cluster refuses it until an admin has removed or
-// replaced that member.
+// If the cluster already exists, an empty initial node joins it instead. If the node was a member before, the
+// cluster refuses it until an admin has removed or replaced that member.
+//
+// Unlike a bootstrap, a join does not require all nodes to have the same list of initial nodes. An admin may have
+// changed the list, and running members keep the old one until they restart.
 
 // stepNew bootstraps the cluster, or finds that it exists. It returns an error if the settings rule
 // out both.

@@ -15,7 +15,7 @@ import (
 //
 // If a peer does not answer, the node normally stops waiting after about one heartbeat timeout, as raft itself
 // would. But a node that an admin has just recovered as the only member waits until all probes have finished. That
-// node needs no vote to become the leader, so only a probe can tell it that it must not serve.
+// node needs no other node's vote to become the leader, so nothing but a probe would stop it if it must not serve.
 func (l *Loop) allowRaftIfProbed() {
 	if isClosed(l.raftAllowed) {
 		return

@@ -10,8 +10,8 @@ import (
 )
 
 // This file keeps an empty node from joining or founding a cluster with a peer whose release is too old. The node
-// exits before it asks to join, so the older cluster does not gain a member that could never run. For a node that
-// is a member already, membership.Upgrader watches for such releases.
+// exits before it asks to join, so the older cluster does not gain a member that could never run. Once the node is
+// a member, membership.Upgrader takes over the check for old releases.
 
 // checkRelease returns an error unless a peer that has passed the handshake runs a supported release. It asks
 // for the peer's status if the hello has no command set.

@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// waitsForInit marks a new cluster that must issue no keys until an admin initializes it. The initial nodes found a
-// cluster only if they all have the same list of initial nodes. A node appends waitsForInit to its list, so the
-// nodes must agree on this setting too; see FoundingTerms.
+// waitsForInit is a suffix that makes the initial nodes agree on the setting --auto-init. These nodes found a
+// cluster only if they all report the same list of initial nodes. A node without --auto-init appends the suffix to
+// its list (see FoundingTerms), so its list differs from that of a node with the flag. Without the flag, a new
+// cluster issues no keys until an admin initializes it.
 //
-// The text never changes, because nodes of 0.14.0 compare it too.
+// The wording does not describe that purpose, but must not change, because nodes of 0.14.0 compare it too.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"
 
 // FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.

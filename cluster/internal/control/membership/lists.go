@@ -17,9 +17,9 @@ import (
 
 // This file finds and corrects nodes that have a wrong member list (raft configuration). Up to release 0.11.0,
 // installing a snapshot could give a node an outdated list, which the node then copied into its own snapshots. Such
-// a node looks healthy, but may mistake a minority for a majority. So the leader compares the members' lists with
-// its own, before its first membership change and every five seconds. In addition, a node refuses a snapshot whose
-// list is older than a list that the node knows to be committed.
+// a node looks healthy, but may mistake a minority for a majority. So the leader compares each member's list with
+// its own. It does that every five seconds, and also before it first changes the membership. In addition, a node
+// refuses a snapshot whose list is older than a list that the node knows to be committed.
 //
 // To correct a follower, the leader appends its own list to the log again. That works because raft adopts every
 // list that is appended to its log. If the leader finds that its own list is the wrong one, it stops instead, and

@@ -104,8 +104,8 @@ func New(ctx context.Context, cfg Config) *Manager {
 // changeAlone makes one membership change at a time. While no other change is in progress, it calls check, and
 // then runs the change that check returns. If check returns nil, there is nothing to do.
 //
-// Once the change has begun, it continues even if ctx ends. The next change has to wait until raft has answered,
-// because raft would not accept a second change anyway.
+// Once the change has begun, it continues even if ctx ends. changeAlone then returns early, but the next change
+// still waits until this one has finished. Raft would not accept a second change before then anyway.
 func (m *Manager) changeAlone(ctx context.Context, check func() (change func(term uint64) error, err error)) error {
 	if m.changing.Lock(ctx) != nil {
 		return fmt.Errorf("%w: another change of the members is under way", failure.ErrBusy)

@@ -31,9 +31,10 @@ type applicant struct {
 
 // Promote turns non-voters into voters once they have caught up and stay healthy.
 //
-// Promote asks the non-voters one by one, and compares each node's progress with the leader's as soon as that node
-// answers. If Promote collected all answers first, a busy leader would advance by more than promoteLag while it
-// waits for the slowest answer. A node that has caught up would then seem to lag.
+// A node has caught up if it is at most promoteLag entries behind the leader. Promote asks the non-voters one by
+// one, and makes that comparison as soon as a node answers. If Promote collected all answers first, a busy leader
+// would move on while it waits for the slowest answer. The earlier answers would then be outdated, and a node that
+// has caught up would seem to lag.
 //
 // A node that knows that its clock is wrong is not promoted until the clock is corrected. But a node can know that
 // only if a majority of the voters agrees on the time. So while a voter is down, a node with a wrong clock may be

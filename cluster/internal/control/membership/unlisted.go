@@ -12,10 +12,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file adds missing members to the table of nodes. If an initial node does not answer, releases up to 0.11.0
-// form the cluster without a row for that node, and expect the node to register itself later. A node that cannot
-// open connections never registers, although it votes. Without the row, the cluster does not know the node's disk
-// id, and would accept any data directory as that node, even an empty one.
+// This file adds missing members to the table of nodes. A row can be missing in a cluster that release 0.11.0 or
+// earlier formed. If an initial node did not answer at that time, the cluster got no row for it, and expected the
+// node to register itself later. But a node that only accepts connections, and cannot open any, votes without ever
+// registering. Without the row, the cluster does not know the node's disk id, and would accept any data directory
+// as that node, even an empty one.
 
 // unlistedTick is how often the leader looks for members without a row.
 const unlistedTick = time.Second

@@ -21,7 +21,7 @@ import (
 // election. Afterwards, the former leader gives the unissued keys in its buffer back to the cluster, through the
 // new leader.
 //
-// With the default timeouts, a fault of a running leader pauses writes for this long:
+// These are the faults of a running leader, and how long each pauses writes with the default timeouts:
 //
 //   - Its disk is slow, and a majority has disks that are ten times as fast: 2.5 s, plus the election.
 //   - A write to its log hangs: 6 s, because the leader steps down after 5 s.
@@ -189,8 +189,8 @@ func slowestWrite(voters []peers.Member) time.Duration {
 // healthy followers that have applied as many entries as the leader. There must be at least one, and together with
 // the leader they must form a majority. For example, a cluster of five voters needs two such followers.
 //
-// With fewer, the next leader would be stuck too, because it could not commit without a lagging voter. An election
-// would even do harm: it would restart the transfer of a snapshot to that voter.
+// With fewer such followers, any majority includes a voter that lags or is faulty, so the next leader would be
+// stuck too. An election would even do harm: if that voter is receiving a snapshot, the transfer would start over.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {

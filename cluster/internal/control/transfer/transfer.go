@@ -6,8 +6,8 @@
 // work.
 //
 // An unhealthy leader may be unable to write that entry, for example because its disk is too slow. Such a leader
-// resigns first, and then returns its keys through the new leader. A healthy leader returns its keys first, because
-// it may be shutting down, and may then have no successor or no time to wait for one.
+// reverses the order: it resigns first, and then returns its keys through the new leader. That order would not suit
+// a healthy leader, which may be shutting down, and may then have no successor or no time to wait for one.
 package transfer
 
 import (

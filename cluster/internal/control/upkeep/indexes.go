@@ -32,8 +32,9 @@ func IndexCommand(index uint32) *pb.Command {
 }
 
 // BuildIndexes builds the secondary indexes of the state that are missing or unfinished. An index may be missing
-// after an upgrade or a restore. It may be unfinished because a request has started its build, possibly under an
-// earlier leader. Afterwards, BuildIndexes drops the old indexes that an upgrade has replaced with new ones.
+// after an upgrade or a restore. An index may be unfinished because a request that needed it began the build,
+// possibly under an earlier leader. Afterwards, BuildIndexes drops the old indexes that an upgrade has replaced
+// with new ones.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)
 }
@@ -89,8 +90,7 @@ func nextSteps(steps int, took time.Duration) int {
 }
 
 // awaitMembers pauses between two steps of building a secondary index, so that slow members can keep up. If some
-// member has not yet applied the log entry with the given index, awaitMembers sleeps for as long as the parameter
-// limit says.
+// member has not yet applied the log up to the given log index, awaitMembers sleeps for the duration limit.
 //
 // Raft commits an entry once it is stored, and does not wait until the members have applied it. So without the
 // pause, a slow member would fall further behind during the whole build, and stop being ready. The pause is

@@ -137,8 +137,9 @@ func DropSurplusLog(ctx context.Context, interval time.Duration, hasSurplus func
 // logGrowth records how the log has grown. Each sample has the total number of entries and bytes so far, and the
 // oldest sample comes first. LogTuner uses the samples to estimate the size of the last n entries, for any n.
 //
-// The average size of the newest entries would be simpler, but misleading. After an import, a few small entries
-// would make LogTuner keep many entries, including gigabytes of the import's large ones.
+// It would be simpler to use the average size of the newest entries, but older entries can be much larger. For
+// example, an import writes large entries, and a few small ones follow. Judging by the small ones, LogTuner would
+// keep many entries, including gigabytes of the import.
 type logGrowth []logTotal
 
 type logTotal struct{ entries, bytes uint64 }

@@ -15,18 +15,20 @@ import (
 // reserved keys as used, so it would refuse the alias, although nobody has the key yet. The leader therefore
 // first releases the key: it writes a log entry that marks the key as unused again.
 //
-// "summer" must never both become an alias and be issued as a key (guarantees P1 and P4 in docs/testing). These
-// rules prevent that:
+// "summer" must never both become an alias and be issued as a key (guarantees P1 and P4 in docs/testing). These are
+// the risks of a release, and the rules against them:
 //
-//   - If a client takes the key from the buffer first, the key stays used, and the alias is refused. Otherwise the
-//     leader removes the key from the buffer before the release, so no client can take it.
-//   - While the release is pending, a client could guess the key, and ask for a link under it. The key still looks
-//     used, so the state machine would create that link, and the release would then free the link's key. So the
-//     leader, which knows that it gave the key to nobody, refuses such a request.
-//   - The key goes back into the buffer only if the release has definitely failed.
-//   - The release carries the id of the reservation that it undoes. The state machine frees the key only if the key
-//     still belongs to that reservation, and the reservation was made in the current raft term.
-//   - The state machine accepts the alias only if the key is unused.
+//   - A client could take the key from the buffer during the release. So the leader removes the key from the buffer
+//     first, and puts it back only if the release has definitely failed. (If a client has taken the key before
+//     that, the key stays used. The alias is then refused, because the state machine accepts an alias only if the
+//     key is unused.)
+//   - A client could falsely claim the key. Besides choosing an alias, a client may create a link under a key that
+//     kgs issued to it earlier (TakenKey). Suppose that a client makes that claim for "summer" while the release is
+//     pending. The key still looks used, so the state machine would create the link, and the release would then
+//     free the link's key. The leader knows that it gave the key to nobody, and so refuses the request.
+//   - The release could be outdated by the time it is applied. So it carries the id of the reservation that it
+//     undoes. The state machine frees the key only if the key still belongs to that reservation, and the
+//     reservation was made in the current raft term.
 //
 // With unlucky timing, the alias is still refused, which is safe. That happens if the leader has already picked the
 // key for another new link, or if a leader reserves the key again before the alias reaches the log.

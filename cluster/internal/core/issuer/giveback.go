@@ -46,9 +46,9 @@ func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, 
 	return nil
 }
 
-// lockBuffer returns the open buffer of a key space and the current term, with the buffer's Leasing lock
-// held. The lock prevents refills. So if the caller empties the buffer, no new lease fills it until the
-// caller unlocks.
+// lockBuffer returns the buffer from which the leader currently issues the keys of a key space, and the current
+// term. It returns with the buffer's Leasing lock held. A refill needs that lock too, so if the caller empties the
+// buffer, the buffer is not refilled until the caller unlocks it.
 func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffer, term uint64, err error) {
 	b, err = is.bufferOf(space)
 	if err != nil {

@@ -5,11 +5,11 @@ import (
 	"net"
 )
 
-// This file keeps a node from mistaking a removed member for its replacement. A new data directory can get the
-// node id and the address of a removed member, whose process may still run. Raft and the RPC client keep their
-// connections forever, and would go on talking to the removed process. For example, n2 is cut off from the leader
-// and removed, and a new n2 joins and later leads. Then n3 would forward all writes to the removed n2, and count
-// its vote.
+// This file keeps a node from mistaking a removed member for its replacement. A new node can get the id and the
+// address of a removed member, whose process may still run. Raft and the RPC client keep their connections forever,
+// and would go on talking to the removed process. For example, n2 is cut off from the leader and removed, but n3
+// stays connected to it. A new n2 joins, and later leads. Over its old connections, n3 would forward all writes to
+// the removed n2, and count that node's vote.
 //
 // So each connection that this node dials is bound to the disk id that the peer sent in the handshake. A disk id is
 // the random id of a data directory. After each change of the member list, the connection fails unless this node's
@@ -18,8 +18,8 @@ import (
 // Whether a new connection gets the same check depends on its kind:
 //
 //   - A raft connection is checked against the log at once. Raft is only safe if each answer comes from the data
-//     directory that this node's own log lists. The check may keep a candidate from reaching a member whose disk id
-//     is missing from the candidate's log. But such a log lacks committed entries, so that candidate must not win
+//     directory that this node's own log lists. So a candidate cannot reach a member whose disk id is missing from
+//     the candidate's log. That does no harm: such a log lacks committed entries, so the candidate must not win
 //     anyway.
 //   - An RPC connection only has to pass the handshake, which is less strict: a lagging node accepts a disk id that
 //     is not in its log yet. So the node can call its leader while it catches up.

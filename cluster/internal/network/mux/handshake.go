@@ -35,8 +35,8 @@ const (
 )
 
 // RefusedError means that one of two nodes refused the connection in the handshake. A retry only helps after
-// something has changed on one of the nodes. Package cluster has an alias for this type, so every exported field
-// and method is public API.
+// something has changed on one of the nodes. Although this package is internal, package cluster exports the type
+// through an alias, so every exported field and method is public API.
 type RefusedError struct {
 	Addr   string // of the other side
 	Reason string

@@ -3,8 +3,9 @@ package mux
 import "strings"
 
 // A target is a string that says whom to dial: ID@HOST:PORT for the node with this id, or HOST:PORT for whichever
-// node answers there. Raft's transport and the RPC client cache their connections by address string. With the id in
-// that string, they never reuse the connection to one node for another node at the same address.
+// node answers there. Raft's transport and the RPC client cache their connections by address string. The id is part
+// of that string, so if another node takes over an address, they open a new connection instead of reusing the old
+// one.
 
 // At returns the target for the node with this id at addr.
 func At(id, addr string) string { return id + "@" + addr }

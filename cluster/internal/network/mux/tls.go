@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// If TLS is configured, the handshake of handshake.go runs inside it. Both sides use TLS
-// 1.3 and present a certificate. These checks are made:
+// If TLS is configured, the handshake of handshake.go runs inside it. Both sides use TLS 1.3 and present a
+// certificate. The table shows what is checked about the other side's certificate, and who checks it when:
 //
 //	issued by the cluster's CA        both sides, in the TLS handshake
 //	issued for a node                 the dialer in the TLS handshake, before it
@@ -23,9 +23,9 @@ import (
 //	issued for the node that the      both sides, after the Hello
 //	other side claims to be
 //
-// The acceptor makes the last two checks after the TLS handshake, so that it can explain a failure in its Welcome
-// message. TLS has no suitable alert. A peer whose certificate fails these checks learns nothing else about this
-// node.
+// The acceptor delays the last two checks until after the TLS handshake, because no TLS alert could explain such a
+// failure. The acceptor explains it in its Welcome message instead. A peer whose certificate fails these checks
+// learns nothing else about this node.
 //
 // There is no session resumption: each connection is checked again, using the current files.
 // Open connections stay open when certificates change or expire.

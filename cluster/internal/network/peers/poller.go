@@ -24,8 +24,8 @@ type Config struct {
 }
 
 // Poller asks members for their status. It caches no answers, because even an answer from half a second ago may
-// come from a process that has since been replaced. Callers need current answers to decide whether the cluster can
-// switch to a newer command set, or can safely remove a member.
+// come from a process that has since been replaced. Callers need current answers for decisions such as whether a
+// member can safely be removed, or whether all members support a newer version of the log's commands.
 type Poller struct{ cfg Config }
 
 // NewPoller returns the Poller of a node.

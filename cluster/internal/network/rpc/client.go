@@ -48,9 +48,9 @@ func NewClient(dial func(ctx context.Context, addr string) (net.Conn, error), de
 	return c
 }
 
-// Call sends a request and waits for its answer, for at most 5 minutes. The error wraps
-// ErrNotSent if the request never reached the peer, and ErrNoAnswer if it may have. Any other
-// error was returned by the handler. payload must not be modified, even after Call has returned.
+// Call sends a request and waits for its answer, for at most 5 minutes. The error wraps ErrNotSent if the request
+// never reached the peer. It wraps ErrNoAnswer if the request may have reached the peer, but no answer came. Any
+// other error was returned by the handler. payload must not be modified, even after Call has returned.
 func (c *Client) Call(ctx context.Context, addr string, m Method, payload []byte) ([]byte, error) {
 	if frameHeader+len(payload) > maxFrame {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, errFrameTooLong)

@@ -6,9 +6,9 @@ import (
 	"hash/crc32"
 )
 
-// checksumStart begins the last field of a JSON file, which is the checksum of the bytes before it. The files
-// need a checksum, because JSON with a flipped bit is often still valid, but has a wrong index or id. Older
-// releases ignore the extra field.
+// checksumStart is the text that introduces the last field of a JSON file. That field holds the checksum of the
+// bytes before it. The files need a checksum, because JSON with a flipped bit is often still valid, but has a wrong
+// index or id. Older releases ignore the extra field.
 const checksumStart = ",\n  \"crc32\": "
 
 // WithChecksum adds a checksum to a JSON object that has at least one member.

@@ -24,10 +24,10 @@ import (
 // ErrFull: there is too little free space.
 var ErrFull = errors.New("disk full")
 
-// maxReserve limits the reserve, which is the disk space that a node wants to keep free. The reserve is maxReserve,
-// or a quarter of the disk if that is less. With less free space than the reserve, the disk counts as full. Once
-// half of the reserve is used up, the rest is only for writes that must succeed: votes, raft's own entries, and the
-// flushes and compactions of committed data.
+// maxReserve is the normal size of the reserve, which is the disk space that a node wants to keep free. On a small
+// disk, the reserve is at most a quarter of the disk. With less free space than the reserve, the disk counts as
+// full. Once half of the reserve is used up, the rest is only for writes that must succeed: votes, raft's own
+// entries, and the flushes and compactions of committed data.
 const maxReserve = 64 << 20
 
 const (

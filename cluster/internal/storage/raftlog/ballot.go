@@ -15,8 +15,9 @@ import (
 )
 
 // ballot holds raft's term and vote for a log of format 3 (see layout.go). A vote consists of two values, its term
-// and its candidate. Both must be stored or neither, but raft-boltdb writes only one key per transaction. So the
-// whole ballot is stored as a single value. The value has a checksum, because bbolt does not checksum its data.
+// and its candidate. A crash must leave both values or neither, but raft-boltdb writes only one key per
+// transaction. So the whole ballot is stored as a single value. The value has a checksum, because bbolt does not
+// checksum its data.
 type ballot struct {
 	Progress progress          // with this ballot; the first one has the number 0
 	Values   map[string][]byte // by raft's keys

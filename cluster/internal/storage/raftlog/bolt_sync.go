@@ -25,8 +25,8 @@ import (
 // version, and destroy the whole log. So boltLog refuses all further writes, and the node stops. The next process
 // writes the meta pages again before it uses the file (syncMetaPages).
 //
-// If the sync failed only for lack of disk space, the node keeps running, and boltLog writes the meta pages again
-// before its next write.
+// There is one exception: if the sync failed only for lack of disk space, the node keeps running, and boltLog
+// writes the meta pages again before its next write.
 type boltLog struct {
 	Log
 	path string

@@ -7,11 +7,12 @@
 // the other files, and the node compares them at startup. If the log or the vote is missing or outdated, the node
 // refuses to start, and changes no file.
 //
-//   - raft/log/*.wal holds the log entries, in numbered batches with checksums. A node stores a term in vote.db
-//     before it stores an entry of that term. So vote.db has lost data if it is missing, or if its term is earlier
-//     than the last entry's.
+//   - raft/log/*.wal holds the log entries, in numbered batches with checksums. The entries also reveal a loss in
+//     vote.db, because a node stores a term there before it stores an entry of that term. So vote.db has lost data
+//     if it is missing, or if its term is earlier than the last entry's.
 //   - raft/vote.db holds the term and the vote. Each write to this file also records the log's id and the number of
-//     the log's last batch. That shows whether the log ends too early, or belongs to another node.
+//     the log's last batch. With these, the node notices a log that belongs to another node, or that ends too
+//     early.
 //   - raft/last-write holds the sequence numbers of the last batch and the last vote. They show whether the log or
 //     vote.db has lost its latest write.
 //   - node.json holds the node's identity, and history.json holds a copy (package identity). A node that has a

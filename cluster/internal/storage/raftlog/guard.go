@@ -54,9 +54,10 @@ const (
 // So when raft asks to delete a suffix, guardedLog defers the deletion to the StoreLogs call that always follows.
 // That call keeps a copy of the suffix, and a rollback puts the copy back.
 //
-// Deferring the deletion is safe, because raft never acknowledges a deletion without the entries that follow. A
-// crash leaves the log with the old suffix, without the suffix, or with all of the new entries. Raft itself
-// passes through the same three states, because it deletes the old suffix before it stores anything.
+// Deferring the deletion is safe, because raft acknowledges the leader's request only after it has stored the new
+// entries too. A crash leaves the log in one of three states: with the old suffix, without the suffix, or with all
+// of the new entries. Raft must cope with these states anyway, because they also occur if the deletion is not
+// deferred.
 //
 // A write that fails within the deadline is rolled back too, because it may have taken effect. But after a failed
 // sync, the log accepts no more writes at all (see boltLog).

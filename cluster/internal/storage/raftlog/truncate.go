@@ -36,11 +36,11 @@ func Clear(log raft.LogStore) error {
 //   - If the log contains the entry at end, or begins after it, Truncate changes nothing.
 //   - Otherwise Truncate deletes the entries up to end.Index, and keeps the later ones.
 //
-// In the last case, the later entries may be valid even if the entry at end.Index conflicts with the snapshot. For
-// example, a node of release 0.11.0 or earlier installs a snapshot at index 100, deletes its entries up to 100, and
-// appends valid entries from 101 on. After a restart, the deleted entries may reappear, so the log has an outdated
-// entry 100 followed by a valid entry 101. Keeping the later entries is safe even if they were never committed; see
-// identity.Roster.Supports.
+// In the last case, Truncate keeps the later entries even if the entry at end.Index conflicts with the snapshot,
+// because they may be valid. For example, a node of release 0.11.0 or earlier installs a snapshot at index 100,
+// deletes its entries up to 100, and appends valid entries from 101 on. After a restart, the deleted entries may
+// reappear, so the log has an outdated entry 100 followed by a valid entry 101. Keeping the later entries is safe
+// even if they were never committed; see identity.Roster.Supports.
 func Truncate(log raft.LogStore, end Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

@@ -157,11 +157,12 @@ func (t tail) dropOutbidLinks() {
 // sets LeaseLost on the commands that create these links, so that the state machine accepts the key without a
 // lease.
 //
-// This concerns links under a key that the client took earlier, if the command has no receipt (a signed proof that
-// the client took the key). The state machine then accepts the link only if the key was leased. markLostLeases
-// replays the whole log as a dry run, and looks for such commands whose key ends up without a link. Either the
-// key's lease is lost, or the client guessed the key and was refused originally too. markLostLeases cannot tell
-// which, so it assumes a lost lease, and marks the command.
+// This concerns commands in which a client names a key that it took earlier, but has no receipt (a signed proof of
+// that). The state machine accepts such a command only if it knows a lease of the key. To find the commands that
+// would now fail, markLostLeases replays the whole log as a dry run, and looks for keys that end up without a link.
+//
+// Such a failure has two possible causes: the key's lease is lost, or the client guessed the key and was refused
+// originally too. markLostLeases cannot tell which, so it assumes a lost lease, and marks the command.
 func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
 	isUnproven := func(c *pb.Command) bool {
 		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0

@@ -2,7 +2,8 @@
 // node's state, the database that results from applying the log, must be intact.
 //
 // The state already contains the effects of all log entries up to the last applied index. So the new files need
-// only snapshot metadata at that index, and the readable entries after that index. A repair has three steps:
+// only two things: the metadata of a snapshot at that index, and the readable log entries after that index. A
+// repair has three steps:
 //
 //  1. [Examine] collects the metadata and the entries in memory, and changes nothing.
 //  2. If entries may be missing, the caller appends a recovery: an entry that marks all keys that the missing
@@ -19,14 +20,14 @@
 //
 // # What a repair costs
 //
-// A repair that appends a recovery uses up keys, and may lose writes. Whether a recovery is needed depends on what is
-// damaged or missing. These cases need no recovery, and lose nothing:
+// A repair that appends a recovery uses up keys, and may lose writes. Whether a recovery is needed depends on what
+// is damaged or missing. Damage to the following needs no recovery, and loses nothing:
 //
 //   - The folder snapshots/, the file raft/vote.db, or a log entry that the state has already applied.
 //   - The folder state/, if its rows are intact or the log begins at index 1.
 //   - The file node.json, if the cluster never had other members.
 //
-// These cases need a recovery:
+// Damage to the following needs a recovery:
 //
 //   - The file node.json, if the cluster has had other members.
 //   - A log entry that is not applied yet, or the end of the log. The writes in the lost entries are gone. So are

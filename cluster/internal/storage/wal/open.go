@@ -164,8 +164,8 @@ func (l *Log) follows(b *batch) error {
 // previous process may have exited before its sync, or the sync may have failed.
 //
 // endAt leaves the bytes of an interrupted write in place, and the log's next write erases them. The reason is that
-// other files may yet show that the write was complete, and was damaged later. The caller then refuses the log,
-// which must still be unchanged.
+// the caller may yet learn from other files that the write was complete, and was damaged later. The caller then
+// refuses to use the log, and the damaged bytes should still be there.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]
