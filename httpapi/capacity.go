@@ -65,9 +65,9 @@ type capacity struct {
 // newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
 // many such requests may run at once.
 //
-// Most kinds get two slots per core. The reason is that one client may use only half of the slots, and a single client,
-// such as a proxy for all users, must still be able to use every core. Requests that may wait for the leader while they
-// hold a slot get four slots per core. Requests that need much memory get one slot per core.
+// Most kinds get two slots per core. One client may use only half of the slots, so this number lets a single client,
+// such as a proxy for all users, still use every core. Some kinds get four slots per core, because their requests may
+// wait for the leader while they hold a slot. Kinds that need much memory get one slot per core.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
 	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}

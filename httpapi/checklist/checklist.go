@@ -1,20 +1,23 @@
 // Package checklist computes what an admin has left to do after a disaster: a recovery or a restore that may have
 // lost writes. The restore, the recovery, 'kgs status' and the web UI all show this list.
 //
-// A step disappears when the cluster's state shows that it is done. Steps that leave no trace in the state stay until
-// the admin runs 'kgs keyspace confirm', the last step.
+// A step disappears when the cluster's state shows that it is done. Some steps leave no trace in the state. These stay
+// on the list until the admin runs 'kgs keyspace confirm', which is the last step.
 //
 // After a disaster, kgs no longer knows all keys that it has issued, so small key spaces stop issuing keys: they are
-// suspended. To resume a key space, the admin exports the keys that applications use to a file, and kgs then never
-// issues those keys. The order of the steps matters:
+// suspended. To resume a key space, the admin exports all keys in use from the applications to a file. kgs reads the
+// file, and excludes those keys so that it never issues them.
+//
+// The order of the steps matters:
 //
 //   - Programs that take keys must stop before the export. Otherwise a program could use a prefetched key that the file
 //     lacks, and kgs could issue that key again.
 //   - Lost key spaces must be created again before any key space resumes. Otherwise a resumed key space of 6 digits
-//     could run out, move on to 7 digits, and repeat the keys of a lost key space of 7 digits.
-//   - The key space with the shortest keys resumes first. Suppose that it had moved on from 6 to 7 digits, and the
-//     disaster erased that. Only its file now shows which keys of 7 digits it issued. Another key space of 7 digits
-//     must not resume until kgs has read that file, and has excluded those keys from that key space too.
+//     could run out and grow to 7 digits. It could then repeat the keys that a lost key space of 7 digits had issued.
+//   - The key space with the shortest keys resumes first. Suppose that key space A grew from 6 to 7 digits, but kgs
+//     forgot that in the disaster. Only the file of A now shows which keys of 7 digits A issued. If key space B also
+//     has 7 digits, B could repeat those keys. So B must wait until kgs has read the file of A, and has excluded those
+//     keys from B too.
 //   - Each key space resumes right after its own export, because the steps use the same file name for all exports.
 package checklist
 

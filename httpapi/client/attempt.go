@@ -69,9 +69,9 @@ func (c *Client) newAttempt(ctx context.Context, call *call, at int) *attempt {
 // send sends the request to the node, and sets either t.response or t.err. t.err is an *Error if the node responded
 // with a failure, or a notSentError if the node certainly did not receive the request.
 //
-// If a node does not respond, most calls try a second node in parallel. Some calls may go to only one node at a time
-// (see call.hedged), so a dead node would block them. For such a call, send first checks that the node responds to a
-// ping within pingTimeout.
+// Most calls try a second node in parallel if the first does not respond. But some calls may go to only one node at a
+// time (see call.hedged), so a dead node would block them. For such a call, send pings the node first, and sends the
+// request only if the node responds within pingTimeout.
 func (t *attempt) send(pingTimeout time.Duration) {
 	if !t.hedged() {
 		if err := t.ping(t.ctx, pingTimeout); err != nil {

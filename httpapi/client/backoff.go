@@ -80,8 +80,9 @@ func (r *runningCall) hasNoRoundLeft() bool {
 	return countsRounds && r.attempts >= maxRounds*len(r.errs)
 }
 
-// awaitsLeader reports whether the next attempt lets a node without a leader hold the request. Its
-// quick refusal would cost a connection, and no other node has had a leader either.
+// awaitsLeader reports whether the next attempt should let a node wait for a leader, instead of asking the node to
+// refuse at once. That is the case once the call has made balancerTries attempts and has tried each address. Another
+// quick refusal would only cost a connection, because the other nodes probably have no leader either.
 func (c *Client) awaitsLeader(attempts int) bool {
 	return attempts >= max(balancerTries, len(c.nodes))
 }

@@ -82,7 +82,7 @@ func rank(err error) int {
 // listCauses describes why a call failed at each address, as in "a, b: CAUSE; c: OTHER CAUSE". Addresses with the same
 // cause are listed together. errs must be addressErrors, sorted by rank.
 //
-// If the first cause is an error response from a node, the text begins with that response:
+// If the first cause is an error response from a node, the text begins with that response instead of an address:
 //   - "RESPONSE (a, b)" if all addresses gave that response;
 //   - "RESPONSE; c: OTHER CAUSE" if a and b gave that response, and c failed in another way.
 func listCauses(errs []error) string {

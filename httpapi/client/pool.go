@@ -39,8 +39,8 @@ var ErrPoolClosed = errors.New("the pool of keys is closed")
 var errOverdue = fmt.Errorf("%w: the pool's request timed out: %w", ErrOutcomeUnknown, context.DeadlineExceeded)
 
 // Pool fetches keys in advance, so that taking a key takes well under a microsecond. While the pool hands out the keys
-// of one request, it already sends the next request, for as many keys as it has recently handed out in two seconds. A
-// Pool is safe for concurrent use.
+// of one request, it already sends the next request. It asks for enough keys to last two seconds at the recent rate of
+// use. A Pool is safe for concurrent use.
 //
 // A pool starts with 10 keys. After that, it never holds more keys than it has handed out so far, unless PoolConfig.Min
 // asks for more. So a short job ties up few keys.

@@ -7,28 +7,21 @@ import (
 )
 
 // This file helps a Client avoid a faulty node when several nodes share one address: a TCP load balancer, or a name
-// with several IP addresses. Each new connection to such an address may reach another node, but it may also reach the
-// faulty node several times in a row. The Client takes four measures:
-//   - The first four attempts of a call send "Prefer: require-leader". A node that is cut off from the leader then
-//     refuses at once and closes the connection, so the next attempt can reach another node. Later attempts omit the
-//     header, and let the node wait for a leader. They omit it only if the call has tried each address, and the node's
-//     wait would end a second before the call's deadline.
-//   - If the Client has only one address, a call makes its first four attempts without waiting for the Retry-After of a
-//     busy node, because the next attempt may reach another node.
-//   - New connections prefer the IP addresses that have not failed. If connecting takes over 250 ms, the Client also
-//     dials the next IP address. If there is no other address or IP address to try, the Client dials the same IP
-//     address a second time.
-//   - If the Client has only one address, it may hedge early, as described below.
+// with several IP addresses. The Client cannot choose the node behind such an address. A new connection may reach a
+// healthy node, but it may also reach the faulty node again. What the Client does depends on the fault:
 //
-// A hedge is a second attempt that starts while the first is still unanswered (see hedge.go). If a hedge succeeds at
-// once, one node behind the address probably hangs. So for the next 30 s, a call hedges after only 200 ms, up to four
-// times. Slow responses turn that off. There are two exceptions:
-//   - A call that may take long even at a healthy node, such as a batch, gets no early hedge. The hedge would repeat
-//     its work.
-//   - A request for several keys hedges less eagerly, because a needless hedge would waste its keys. It uses the normal
-//     hedge delay, computed as if the Client had four addresses.
+//   - The faulty node may be cut off from the leader. The first four attempts of a call send "Prefer: require-leader",
+//     which makes such a node refuse at once and close the connection. Later attempts may let the node wait for a
+//     leader instead (see awaitsLeader and hasTimeToBeHeld).
+//   - The faulty node may be busy. If the Client has only one address, a call makes its first four attempts without
+//     waiting for the node's Retry-After.
+//   - The faulty node may hang. If the Client has only one address, it may start parallel attempts sooner than usual:
+//     after 200 ms, and up to four times (see earlyHedging).
+//   - The faulty node may accept no connections. New connections prefer the IP addresses that have not failed. If
+//     connecting takes over 250 ms, the Client also dials the next IP address. If there is nothing else to try, it
+//     dials the same IP address a second time.
 //
-// If Config.HTTPClient has its own transport, that transport does the dials and handshakes in its own way.
+// The last point does not apply if Config.HTTPClient has its own transport, which then does the dialing.
 
 const (
 	// minSilence is how long a node must be silent before its connections are considered dead. A
@@ -52,11 +45,11 @@ func (t *attempt) avoidNode(err error) {
 		t.avoidIP()
 	}
 
-	// If the node answered that it cannot serve requests, the client's other connections to this address may lead to
-	// the same node, and should be replaced. Replace them only if both of these hold:
-	//   - The server closed this connection after the refusal, as a node does. A connection that stays open leads to
-	//     a proxy, which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection
-	//     itself.)
+	// The node may have answered that it cannot serve requests. The client's other connections to this address may lead
+	// to the same node, so the client replaces them, but only if both of these hold:
+	//   - The server closed this connection after the refusal, as a node does. If the connection stays open, the server
+	//     is a proxy, which chooses a node for each request anyway. (An HTTP/2 connection needs no help: net/http
+	//     replaces it.)
 	//   - This connection had been used before. A refusal on a new connection says nothing about the older
 	//     connections, which have worked.
 	othersLeadThere := cannotServe(err) && t.closed && conn.Reused

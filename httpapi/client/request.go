@@ -41,8 +41,8 @@ type call struct {
 	// leader does not remember the answer, so the keys in a lost response are wasted. The node ignores the
 	// idempotency key of such a request, unless the key space holds voucher codes.
 	//
-	// Once a response may have been lost, the retries go through the raft log, which does remember the answer. So a
-	// call wastes keys at most once.
+	// If a response may have been lost, the client clears this flag for the retries. They then go through the raft log,
+	// which does remember the answer. So a call wastes keys at most once.
 	buffered bool
 	// receiptAdvice asks the node whether links under the taken keys need the receipt.
 	receiptAdvice bool
@@ -77,8 +77,8 @@ type call struct {
 }
 
 // idempotentCall returns a call for a change that is safe to repeat as long as the attempts do not overlap, such as a
-// change of membership. The call therefore goes to one node at a time. The call does not depend on an idempotency key.
-// It gets one anyway, because the Client retries calls that have one.
+// change of membership. The call therefore goes to one node at a time. The node needs no idempotency key for such a
+// change. The call gets one anyway, because that makes the Client retry the call.
 func idempotentCall(method, path string) *call {
 	return &call{method: method, path: path, idempotencyKey: keyOrNew(""), alone: true}
 }

@@ -134,13 +134,13 @@ func WithAutoFloor() Option {
 // Restore restores the backup in file into the running cluster. Retries use the same idempotency key, so the backup is
 // restored only once.
 //
-// Each key space issues its keys in a fixed order, and a key's position is its number in that order. After the restore,
-// no key with a position below floor is issued; 0 means no floor. floor applies to every key space that does not get
-// its own floor from [WithFloor].
+// The parameter floor makes the key spaces skip keys. Each key space issues its keys in a fixed order, and a key's
+// position is its number in that order. After the restore, no key with a position below floor is issued. Pass 0 for no
+// floor. To give one key space a different floor, use [WithFloor].
 //
-// Restore starts a job and waits for it. Restore sends the file again only if the receiving node fails before the other
-// nodes have a copy. If ctx ends first, Restore takes up to two more seconds to cancel the job. If the cancellation
-// fails, the job may continue, and the error is [ErrOutcomeUnknown].
+// The cluster runs the restore as a job, and Restore waits for that job. Restore sends the file again only if the
+// receiving node fails before the other nodes have a copy. If ctx ends first, Restore takes up to two more seconds to
+// cancel the job. If the cancellation fails, the job may continue, and the error is [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
 	o := optionsOf(opts)
 	key := keyOrNew(o.idempotencyKey)

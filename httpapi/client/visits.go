@@ -53,8 +53,10 @@ type VisitReport struct {
 	WithoutBots bool      `json:"without_bots,omitempty"`
 	// Approximate counts the visits that this report may have misplaced. Older releases recorded only the day or hour
 	// of a visit, in UTC. Such a visit may appear in the wrong period, or may really lie outside the range from Since
-	// to Before. It may also come from a bot although WithoutBots is true. Only visits from before the cluster's
-	// upgrade to command set 11 (a version of the raft log's format) are affected.
+	// to Before. It may also come from a bot although WithoutBots is true.
+	//
+	// Only visits from before the cluster's upgrade to command set 11 are affected. (A command set is a version of the
+	// raft log's format.)
 	Approximate int          `json:"approximate,omitempty"`
 	Details     VisitDetails `json:"details,omitzero"`
 }

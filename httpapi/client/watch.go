@@ -71,9 +71,11 @@ func (c *Client) WatchLinks(ctx context.Context, after string, h LinkHandler) er
 	})
 }
 
-// Watch streams the changes of links. It calls handle for each change, and for each progress marker (LogIndex), one at
-// a time. Every change is delivered once, in order. The parameter after is the event id or log index after which to
-// start; with "", Watch delivers only new changes.
+// Watch streams the changes of links. It calls handle for each change, one at a time. Every change is delivered once,
+// in order. handle also gets progress markers (see LogIndex).
+//
+// The parameter "after" says where to start: after an event id, or after a log index. With "", Watch delivers only new
+// changes.
 //
 // If a node ends the stream, is unreachable or is cut off from the leader, Watch continues at the next node. While
 // streams keep ending early, Watch waits up to 2 s between attempts. If no node can be reached at the start, Watch

@@ -93,12 +93,12 @@ func (c *columns) isProperty(column int) bool {
 		len(c.names) <= maxListed && asides().MatchString(wordsOf(c.names[column]))
 }
 
-// severalMapsError returns the error for a JSON file that has several objects that look like maps from short codes to
-// URLs, such as {"menu": {"main": URL, "spare": URL}, "jobs": {"main": URL, "spare": URL}}. Each object may be a
-// group of links, so the error asks the user to merge the groups or split the file.
-//
-// However, if the same name holds a URL in every object, as "main" does in the example, each object more likely
-// describes a single link. The error then also suggests the option that reads "main" as that link's target URL.
+// severalMapsError returns the error for a JSON file with several objects that each look like a map from short codes to
+// URLs. An example is {"menu": {"main": URL, "spare": URL}, "jobs": {"main": URL, "spare": URL}}. Such a file can be
+// read in two ways:
+//   - Each object is a group of links. So the error asks the user to merge the groups or split the file.
+//   - Each object is a single link. That is likely if all objects have a URL under the same name, such as "main". The
+//     error then also suggests the option that reads "main" as the link's target URL.
 func severalMapsError(maps []*codeMap) error {
 	var names []string
 	var advice []Advice

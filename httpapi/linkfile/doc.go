@@ -8,8 +8,8 @@
 // [Open] determines the format from the first 1,000 lines. If the format is ambiguous, Open refuses the file. Its error
 // names the line, the cause and the option that helps.
 //
-// Package rowfile then turns the file into rows of named cells. In JSON, each object with a URL is a row. In a text
-// that is not a table, each line is a URL. Rows of tables and of JSON go through the same steps:
+// Package rowfile then turns the file into rows of named cells. In JSON, each object with a URL is a row. In a plain
+// list, each line is a URL. Rows of tables and of JSON go through the same steps:
 //
 //  1. The name of each column says which field of a link the column holds. [Fields] has the general names, and
 //     products.go has those of other shorteners. The caller can assign columns itself with Options.Map. If no name
@@ -18,8 +18,8 @@
 //  3. All other cells are checked (judge.go), because some would be dangerous to ignore: a second target URL, for
 //     example, or an expiry date. risks.go lists the names of such columns.
 //
-// So no value is dropped silently. A value is imported, or it is harmless and its column is reported once as ignored,
-// or its row is refused.
+// So no value is dropped silently. Each value has one of three outcomes: it is imported, it is ignored as harmless, or
+// its row is refused. An ignored column is reported once.
 //
 // The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets from evaluating the
 // cells of an export as formulas. A [File] needs bounded memory for any number of rows, and the size of a row is
@@ -56,16 +56,17 @@
 //
 //   - A file is from Shlink if it uses Shlink's exact spelling (longUrl, original_url), or has the five columns of
 //     Shlink's importer.
-//   - A file is from YOURLS if it has the columns "keyword" and "url" in lower case. Other spellings count only beside
-//     a column "timestamp" or "ip", because people also type these names in tables of their own.
+//   - A file is from YOURLS if it has the columns "keyword" and "url" in lower case. People also use these names in
+//     tables of their own. So other spellings, such as "Keyword", count only if the file also has a column "timestamp"
+//     or "ip".
 //
 // When the package searches for the column of target URLs, it skips columns of short URLs, pictures and notes.
 //
 // # Skipped columns that restrict a link
 //
-// A column that is not imported may have a name that suggests a restriction, such as an expiry. The new link would
-// lack that restriction. The row is refused, but only if its value in that column really restricts the link. The
-// table shows examples, written as "column name: value":
+// Some columns are not imported, although their name suggests that they restrict the link, for example with an expiry.
+// The new link would silently lose that restriction. So the package refuses a row whose value in such a column really
+// is a restriction. The table shows examples, written as "column name: value":
 //
 //	column suggests    row is refused            value is harmless
 //	an expiry          ttl: 3600                 an empty cell, NULL, ttl: 0, End date: never
@@ -88,12 +89,13 @@
 //   - A row of JSON or of a product's export that has two target URLs.
 //   - A link in a JSON list with a name such as "deleted" or "archived". Its short code may belong to another link by
 //     now.
-//   - A link whose domain is named only by the JSON object around it, if domains are kept. The user must name the
-//     domain with --domain.
-//   - A row with a spreadsheet's error, such as #N/A, in a cell that the link needs, or with a number such as 1001.0 as
-//     its short code or password.
-//   - A row that has the same alias as an imported row, but other values. There is one exception: if the earlier link
-//     has expired, and a current link with that alias follows within 10,000 rows, the current link gets the alias.
+//   - A link that names no domain itself, but is nested in a JSON object that does. This applies only if domains are
+//     kept. The user must then name the domain with --domain.
+//   - A row with a spreadsheet's error, such as #N/A, in a cell that the link needs.
+//   - A row with a number such as 1001.0 as its short code or password.
+//   - A row that asks for the same alias as an earlier row, but for a different link. The earlier row normally wins.
+//     But if its link has expired, and a current link with that alias follows within 10,000 rows, the current link gets
+//     the alias.
 //
 // # Workbooks
 //
@@ -127,26 +129,27 @@
 //   - Spreadsheets convert short codes such as 00123, 1e5 or DEC1 to numbers or dates. If the file also has the short
 //     URLs, the package takes the original codes from those URLs.
 //   - In "go/wiki", the word "go" may be a host or the start of a short code. It counts as a host if domains are kept,
-//     or if no other row has a short code without "go/" (see prefixes.go).
+//     or if the short codes of all other rows start with "go/" too (see prefixes.go).
 //
 // Passwords and redirect rules:
 //
 //   - In a table, spaces around a password are removed.
-//   - The values true, no, 0 and NULL are not passwords. They only say whether the link has a password.
-//   - A row's password is ignored if its column has_password is empty or false. That does not apply if the file has a
-//     column password_hash: such a file may be an export of kgs to which somebody has added passwords.
+//   - In a column of passwords, the values true, no, 0 and NULL are not passwords. They only say whether the link has a
+//     password.
+//   - A row's password is ignored if its column has_password is empty or false. The exception is a file with a column
+//     password_hash. Such a file may be an export of kgs, to which somebody has added passwords without updating
+//     has_password.
 //   - A cell of redirect rules that is not JSON is ignored, with a note.
 //
 // # Repeated rows
 //
 // Importing a file twice must not create its links twice. So each row without a short code gets an idempotency key (see
 // [RowKeys]). That key is derived from the row's cells and the names of their columns, including the columns that are
-// not imported. A row with another visit limit or other rules therefore gets a new link. The key does not depend on the
-// text of a plain password, on visit counts or on updated_at.
+// not imported. So if a row's visit limit or rules have changed, a second import creates a new link.
 //
-// The idempotency key therefore does not cover everything in a link. If a row has the same idempotency key as in an
-// earlier import, but asks for a different link, the cluster refuses the row. That happens if one of these has
-// changed since the earlier import:
+// Some values do not affect the idempotency key, such as the text of a plain password, visit counts and updated_at. So
+// a row can have the same idempotency key as in an earlier import, but ask for a different link. The cluster refuses
+// such a row. That happens if one of these has changed since the earlier import:
 //
 //   - the password, the owner, the visit count, the remaining visit limit or updated_at;
 //   - the punctuation at the end of the URL;

@@ -212,8 +212,8 @@ var errNoCodes = advise(errors.New("no column is known to have short codes"),
 // whose name kgs does not know. The import would then give the links new keys, and their old short URLs would not work.
 // Call CheckCodes before you create a link.
 //
-// CheckCodes looks at the rows that were read so far. It fails if they have no known column of short codes, but do have
-// another column that could hold the codes. If the known column exists but is empty, there is no error: a script that
+// CheckCodes looks at the rows that were read so far. It fails if these rows have no known column of short codes, but
+// do have another column that could hold the codes. A known column that is empty causes no error, because a script that
 // writes the file every day may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m

@@ -13,14 +13,17 @@ const (
 	notePaddingHost = "a comma or a semicolon directly after the host is removed"
 )
 
-// paddedLayout returns a table's layout as releases up to 0.12.0 read it. That layout differs from today's if the lines
-// end with extra separators (padding): for the header "url,note;;", those releases named the last column "note;;"
-// instead of "note". The old names are still needed, because a row's idempotency key is derived from the column names.
-// If the key changed, importing a file again after an upgrade would create a second link for each row.
+// paddedLayout returns a table's layout as releases up to 0.12.0 read it. Those releases did not remove padding, which
+// means extra separators at the end of each line. For the header "url,note;;", they named the last column "note;;"
+// instead of "note".
 //
-// header includes the padding, and bare is today's layout, without the padding. The result is nil if the two layouts
-// have different columns. It is also nil if the old layout would not recognize the password column, as with
-// "password;;", because passwords must not enter an idempotency key.
+// The old names are still needed, because a row's idempotency key is derived from the column names. If the key changed,
+// importing a file again after an upgrade would create a second link for each row.
+//
+// The parameter "header" includes the padding, and "bare" is today's layout. The result is nil in two cases:
+//   - The two layouts split the header into different columns.
+//   - The old layout would not recognize the password column, as with "password;;". The passwords would then become
+//     part of the idempotency keys, which must not happen.
 func (m *mapping) paddedLayout(header *rowfile.Header, bare *layout) *layout {
 	padded := m.layoutOf(header)
 	last := len(bare.names) - 1

@@ -11,9 +11,9 @@ import (
 // prefix is the word before the first slash of a short URL, which may or may not be a host. In "go/wiki" that word is a
 // host, but in "team/faq" it is the start of the short code. A single cell does not show which is meant.
 //
-// So such a word counts as a host only if all short URLs of the file start with it: "go" is a host beside "go/jobs",
-// but not beside "team/faq". The comparison skips cells that clearly have a host, such as "https://a.example/x", and
-// remarks such as "to be decided".
+// So such a word counts as a host only if all short URLs of the file start with it. In a file with "go/wiki" and
+// "go/jobs", "go" is a host. In a file with "go/wiki" and "team/faq", it is not. The comparison skips cells that
+// clearly have a host, such as "https://a.example/x", and remarks such as "to be decided".
 type prefix struct {
 	cell       string
 	host       string // in lower case; "" if the cell has only a code

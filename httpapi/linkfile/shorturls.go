@@ -99,13 +99,14 @@ func (s *codes) isEmpty() bool {
 // name of a link. The column has two meanings. In an export of kgs, it says whether the link's key is an alias. In
 // other files, it holds the alias itself, and a link may well be named "no".
 //
-// A typed format such as JSON shows which is meant, and in an export of another shortener the word is an alias. In
-// any other file, the word is a boolean if the row also has a value in the column "key".
-//
-// A file without such a value may still be an export of kgs from which somebody removed the keys. If its other
-// columns suggest that, "true" and "false" count as booleans, also when a spreadsheet has translated them, as in
-// German "WAHR". Words for yes and no count as aliases, because neither kgs nor a spreadsheet writes a boolean that
-// way.
+// The first of these rules that applies decides:
+//  1. In a format with types, such as JSON, the value's type shows which is meant.
+//  2. In an export of another shortener, the word is an alias.
+//  3. If the row has a value in the column "key", as in an export of kgs, the word is a boolean.
+//  4. If the other columns suggest an export of kgs from which somebody removed the keys, "true" and "false" are
+//     booleans. So are a spreadsheet's translations, such as the German "WAHR". "yes" and "no" are not, because neither
+//     kgs nor a spreadsheet writes a boolean that way.
+//  5. In all other cases, the word is an alias.
 func (d *draft) isFlagAlias(word string) bool {
 	c := d.c
 	switch {

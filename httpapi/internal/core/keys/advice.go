@@ -15,8 +15,9 @@ import (
 // adviceWait limits how long the advice on a receipt can delay keys that are already taken.
 const adviceWait = time.Second
 
-// adviseOnReceipt sets a response header that says whether the client must present the receipt (the proof that it
-// took the keys) to create links under these keys. It sets no header if it cannot find that out in time.
+// adviseOnReceipt tells a client that has taken keys whether it needs their receipt to create links with them. (The
+// receipt proves that the client took the keys.) The answer goes into the header X-Kgs-Receipt-Needed, which is left
+// out if the node cannot find the answer in time.
 //
 // adviseOnReceipt reads the key space's settings with a linearizable read, because a lagging node may not know yet
 // that the key space requires receipts. That read is slower than taking the keys, so the header is set only if the

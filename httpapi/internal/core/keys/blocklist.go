@@ -11,8 +11,8 @@ import (
 // shortestWord is the shortest word that keyspace.CleanBlocklist accepts.
 const shortestWord = 3
 
-// parseBlocklist filters the admin's list of blocked words, and returns those that the key space can use.
-// note is a message for the admin that says which words were dropped, and why. space must be valid.
+// parseBlocklist filters the admin's list of blocked words, and returns those that the key space can use. note is a
+// message for the admin that says which words were dropped, and why. The parameter "space" must be a valid key space.
 //
 // Admins often upload a published list of offensive words. Such a list contains phrases and non-Latin words,
 // and may be longer than a key space can store. Without this filter, keyspace.CleanBlocklist would refuse the

@@ -33,10 +33,10 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 
 // setHash takes the link's password from body, and stores a slow, salted hash of the password in *hash.
 //
-// If the request has an idempotency key, setHash also replaces idem.Fingerprint, the hash by which kgs checks that a
-// retry has the same content. The usual fingerprint is a fast hash of the whole body, so anyone who can read the raft
-// log could use it to try passwords quickly. The new fingerprint covers the slow hash and the body without the
-// password.
+// A request with an idempotency key also has a fingerprint in the raft log, by which kgs checks that a retry has the
+// same content. The usual fingerprint is a fast hash of the whole body, including the password. Anyone who can read the
+// log could use it to try passwords quickly. So setHash replaces idem.Fingerprint with a hash of two parts: the body
+// without the password, and the slow hash.
 //
 // A retry must get the same fingerprint on any node. So with an idempotency key the salt is not random, but derived
 // from that key and the rest of the request.

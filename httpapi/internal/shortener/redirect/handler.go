@@ -4,12 +4,14 @@
 //
 // These routes need no token, and every node answers them from its own state. Each answer reveals whether a key has a
 // link, so an attacker could use any of the routes to guess keys. Therefore all routes share one lookup, which counts
-// each miss against the visitor's address. Previews and QR codes are refused whenever the redirect would be, except
-// that a link that is paused or not active yet has a QR code. Previews and QR codes do not count as visits.
+// each miss against the visitor's address.
 //
-// Before its start time (not_before), a link answers 404, so that its target stays hidden. It answers 410
-// once it has expired or reached its visit limit. To keep that limit exact, each visit of such a link goes
-// through the raft log. A HEAD request counts as no visit, and bots do not use up the limit.
+// If a link does not redirect, it has no preview or QR code either. The exception is a link that is paused or not
+// active yet, which does have a QR code. Previews and QR codes do not count as visits.
+//
+// Before its start time (not_before), a link answers 404, so that its target stays hidden. It answers 410 once it has
+// expired or reached its visit limit. To keep that limit exact, each visit of such a link goes through the raft log. A
+// HEAD request does not count as a visit, and bots do not use up the limit.
 package redirect
 
 import (

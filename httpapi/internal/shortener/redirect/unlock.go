@@ -127,9 +127,9 @@ func seeOther(c echo.Context, to string) error {
 // relativeURL returns a relative URL that replaces the last segment of the request's path with path, and keeps the
 // request's query.
 //
-// The browser resolves the result against the URL that it sent, which may have more segments than the cleaned
-// r.URL.Path. For example, the browser sent "/abc/).", and paths.WithoutSlash shortened that to "/abc". The result then
-// starts with one "../" for each extra segment.
+// The browser resolves the result against the URL that it sent, which may have more segments than r.URL.Path. For
+// example, the browser sent "/abc/).", and paths.WithoutSlash shortened the path to "/abc". To replace "abc" rather
+// than ").", the result must start with "../". So relativeURL adds one "../" for each extra segment.
 func relativeURL(r *http.Request, path string) string {
 	sent, _, _ := strings.Cut(r.RequestURI, "?")
 	last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]

@@ -185,9 +185,9 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 }
 
 // dropUnchangedTimes lets a client edit a link that has expired. Edit forms send all fields, including the old expiry,
-// but the state machine refuses an expiry in the past. So dropUnchangedTimes removes the expiry and the start time from
-// the update u if the expiry is in the past and u changes neither time. It compares whole seconds, because Shlink's
-// clients know times only to the second.
+// but the state machine refuses an expiry in the past. So if the update u only repeats the link's expiry and start
+// time, and that expiry is in the past, dropUnchangedTimes removes both times from u. It compares whole seconds,
+// because Shlink's clients know times only to the second.
 func (h *Handler) dropUnchangedTimes(ctx context.Context, key string, u *pb.UpdateLink) error {
 	if u.GetExpiresAt() == 0 || u.GetExpiresAt() > h.node.Now().UnixMilli() {
 		return nil

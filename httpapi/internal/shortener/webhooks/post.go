@@ -27,9 +27,9 @@ const (
 	maxError    = 240              // characters
 )
 
-// newTransport returns a transport that connects only to the addresses that g allows. The transport uses no proxy,
-// because g would then see the proxy's address instead of the receiver's. It does not use HTTP/2 either, because
-// several webhooks would then share one connection.
+// newTransport returns a transport that connects only to the addresses that the guard g allows. The transport uses no
+// proxy, because the guard would then check the proxy's address instead of the receiver's. It does not use HTTP/2
+// either, because several webhooks would then share one connection.
 func newTransport(g guard) *http.Transport {
 	return &http.Transport{
 		DialContext:            (&net.Dialer{Control: g.control, Timeout: timeout}).DialContext,

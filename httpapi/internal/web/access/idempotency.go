@@ -50,8 +50,9 @@ func (a *Checker) IsRepeat(idem *pb.IdempotencyKey) bool {
 // deleted is the key of the original link, and idem is the idempotency key that created that link.
 //
 // To create the link again, a client needs a new idempotency key, because idem would only replay the stored answer. For
-// the nth replacement, the client derives that key with client.ReplacementKey, for n = 1, 2, 3 and so on. The client
-// skips no n, so Replacements can find the highest n in use with a binary search.
+// the nth replacement, the client derives that key with client.ReplacementKey, for n = 1, 2, 3 and so on. The cluster
+// remembers which idempotency keys were used. The client skips no n, so Replacements can find the highest used n with a
+// binary search.
 func (a *Checker) Replacements(idem *pb.IdempotencyKey, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
 	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }

@@ -11,9 +11,10 @@ import (
 // This file keeps retries idempotent while an admin turns authentication on. During that change, some nodes already
 // require tokens and others do not, so a request and its retry may reach nodes with different settings.
 //
-// The answer to a request is stored under the idempotency key together with the owner of the request's token. The retry
-// finds that answer only if both nodes use the same owner. So even a node that requires no token reads the owner from a
-// valid token, for this purpose only. On that node, the token limits nothing, and owns no link or key.
+// The cluster stores the answer to a request under two values: the idempotency key, and the owner of the request's
+// token. A node that ignored the token would look under a different owner, and would not recognize the retry. So even a
+// node that requires no token reads the owner from a valid token. That node uses the token for nothing else: the token
+// does not limit the request, and its owner does not become the owner of links or keys.
 
 // sender is the bearer of a valid token that the request did not need.
 type sender struct {
@@ -58,15 +59,16 @@ func bearerOfKey(c echo.Context, key string) fsm.Bearer {
 // noteDefaultKeyspace keeps a retry from getting keys of the wrong key space while an admin turns authentication on.
 // Call it for each request that names no key space.
 //
-// During that change, some nodes require tokens and others do not. Suppose that a client's token is limited to the
-// key space "orders", and the client asks for keys without naming a key space. Its first attempt reaches a node that
-// requires no token, and is served from the default key space. The answer is stored as key numbers, not as text. The
-// retry reaches a node that requires tokens, and so assumes "orders". That node would turn the stored numbers into
-// keys of "orders", which were never issued to this client.
+// During that change, some nodes require tokens and others do not. Suppose that a client's token is limited to the key
+// space "orders", and the client asks for keys without naming a key space:
+//  1. The first attempt reaches node A, which requires no token, and so uses the default key space. The cluster stores
+//     the answer as key numbers, not as text.
+//  2. The retry reaches node B, which requires tokens, and so uses "orders". B would turn the stored numbers into keys
+//     of "orders", which were never issued to this client.
 //
-// To prevent that, noteDefaultKeyspace makes the first node forget the token's key spaces. "orders" is then missing
-// from that node's fingerprint of the request, the hash that a retry must match. The second node computes a different
-// fingerprint, and does not reuse the stored answer.
+// B reuses the stored answer only if both attempts have the same fingerprint, which is a hash of the request. So
+// noteDefaultKeyspace makes A leave the token's key spaces out of the fingerprint. B includes "orders", and the
+// fingerprints differ.
 func noteDefaultKeyspace(c echo.Context) {
 	if s, ok := c.Get(senderKey).(*sender); ok && s.Keyspaces.Only() != fsm.DefaultKeyspace {
 		s.Keyspaces = nil

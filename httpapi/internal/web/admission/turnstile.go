@@ -25,8 +25,9 @@ const (
 // the store would then queue behind them after each time slice and each system call. With the turnstile, most of the
 // requests wait on a channel instead, and the run queue stays short.
 //
-// The turnstile refuses no request, and needs no deadline, because the wait is short. A request takes a place in the
-// channel, yields to the scheduler once, and frees the place before its handler runs.
+// To pass the turnstile, a request takes one of the few slots of a buffered channel, yields to the scheduler once, and
+// frees the slot. Only then does its handler run. So the wait is short, and the turnstile needs no deadline and refuses
+// no request.
 func Turnstile() Cost {
 	turns := make(chan struct{}, turnsPerThread*cores.Threads())
 

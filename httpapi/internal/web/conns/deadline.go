@@ -102,8 +102,9 @@ func (d *lazyDeadline) move() error {
 
 // begin reports whether a Read or a Write may start. It returns false if the deadline is in the distant past.
 //
-// net/http sets such a deadline after each request, to interrupt its background Read. If the handler was quick, that
-// Read has not started yet. begin then makes the Read fail at once, so the timer need not be changed.
+// While a handler runs, net/http reads from the connection in a background goroutine. After the request, it interrupts
+// that Read by setting a deadline in the distant past. If the handler was quick, the Read has not started yet. begin
+// then makes the Read fail at once, which saves changing the timer.
 func (d *lazyDeadline) begin() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

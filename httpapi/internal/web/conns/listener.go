@@ -46,8 +46,9 @@ const (
 // would only make their clients connect again.
 //
 // Closing an idle connection has a risk: the client may send a request at that very moment, and then cannot know
-// whether the request had an effect. Clients that pause between requests are the most exposed. So while the listener
-// may have to make room, responses ask these clients to close their connection themselves (see ShouldClose).
+// whether the request had an effect. That risk is greatest for clients that pause between requests. So while the
+// listener may soon have to make room, responses ask these clients to close their connection themselves (see
+// ShouldClose).
 type limitedListener struct {
 	net.Listener
 	limit   int

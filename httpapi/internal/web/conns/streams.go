@@ -28,15 +28,15 @@ const (
 //
 // There are two separate limits:
 //
-//   - Requests that a handler serves (see Admit). At this limit, Streams refuses new requests rather than closing
-//     connections, which would cut off requests that may have had an effect. It does close a connection that has a
-//     request older than servingTime, so that slow clients cannot occupy the memory for ever.
-//   - Requests that only get an error, for example for a missing token (see Charge). At this limit, the connections
-//     with the oldest unread errors are closed.
+//   - The first limit is for requests that a handler serves (see Admit). At this limit, Streams refuses new requests.
+//     It normally closes no connection, because that would cut off requests that may have had an effect. The exception
+//     is a connection with a request older than servingTime, so that slow clients cannot occupy the memory for ever.
+//   - The second limit is for requests that only get an error, for example for a missing token (see Charge). At this
+//     limit, the connections with the oldest unread errors are closed.
 //
-// Streams does not count malformed requests, which net/http answers without calling a handler. Nor does it count the
-// refusals that pile up for a client that reads nothing at all. Both are bounded only by the limits of their connection
-// and by the server's WriteTimeout.
+// Two things are not counted: malformed requests, which net/http answers without calling a handler, and the refusals
+// that pile up for a client that reads nothing at all. Only the limits of each connection and the server's WriteTimeout
+// bound their memory.
 type Streams struct {
 	served, failed pool
 	evicted        prometheus.Counter

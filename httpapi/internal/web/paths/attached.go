@@ -36,9 +36,12 @@ func BareKey(key string) string {
 	return bare + rest[:len(rest)-len(strings.TrimLeft(rest, "_-"))]
 }
 
-// beginsText reports whether the character r marks the end of the key in a requested path. Such a character starts
-// markup or prose that follows the link, or starts a query or a fragment that some program has escaped. A space does
-// not end the key: "summer sale" is more likely a mistyped alias than the link "summer".
+// beginsText reports whether the character r marks the end of the key in a requested path. Such a character starts text
+// that was attached to the link: markup, prose, or a query or fragment that some program has escaped. For example, "<"
+// ends the key in "abc<br>".
+//
+// A space does not end the key. A visitor who requests "summer sale" has more likely mistyped an alias than meant the
+// link "summer".
 func beginsText(r rune) bool {
 	return strings.ContainsRune("?#&<>\"[])|—\r\n", r) ||
 		r >= 0x2e80 && r != utf8.RuneError && !unicode.Is(unicode.Cf, r) // from CJK Radicals Supplement

@@ -66,9 +66,9 @@ func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
 // everyday lists common words that kgs never issues as keys, because visitors would mistake such links for pages of the
 // site. Users may still choose these words as aliases.
 //
-// The list must be the same in every release. The answer to a request for keys is stored as key numbers. For a retry, a
-// node turns these numbers into keys again, and skips the words in this list. With a different list, the retry could
-// get different keys than the first attempt.
+// The list must be the same in every release, or a retried request for keys could get different keys than its first
+// attempt. The reason is that the cluster stores the answer as key numbers. For a retry, a node turns these numbers
+// into keys again, and skips the words in this list.
 var everyday = []string{
 	"account", "admin", "api", "assets", "auth", "cluster", "debug", "favicon", "help", "keys", "keyspaces", "kgs", "links",
 	"login", "logout", "openapi", "pprof", "preview", "public", "robots", "signup", "static", "status", "token", "tokens", "version",

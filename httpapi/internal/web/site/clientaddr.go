@@ -30,8 +30,9 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 // reportedClients returns the client's address as reported by X-Forwarded-For (the result "legacy") and by Forwarded
 // (the result "standard"). proxy is the peer of the connection.
 //
-// If one header is absent or names only trusted proxies, both results come from the other header. The reason is that in
-// a chain of proxies, the outermost proxy, which sees the real client, may write only one of the two headers.
+// In a chain of proxies, only the outermost proxy sees the real client, and that proxy may write just one of the two
+// headers. The other header is then absent, or names only trusted proxies. In that case, both results come from the
+// header that names the client.
 func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, standard netip.Addr) {
 	lines := r.Header["X-Forwarded-For"]
 	legacy, inLegacy := s.clientIn(lines, proxy)
@@ -174,8 +175,8 @@ func forwarded(header http.Header, name string) (values []string) {
 }
 
 // reportedHosts returns the last host in X-Forwarded-Host and the last host in Forwarded, if present. It returns nil
-// unless the request comes from a configured trusted proxy. That is stricter than for the scheme, because the host
-// selects the domain, and so decides which link a key means.
+// unless the request comes from a configured trusted proxy. The scheme is accepted from any client if no proxies are
+// configured, but the host needs more care: it selects the domain, and so decides which link a key means.
 func (s *Site) reportedHosts(r *http.Request) (hosts []string) {
 	if len(s.trusted) == 0 || !s.trusts(peerAddress(r)) {
 		return nil

@@ -36,17 +36,17 @@ func (h *shownHosts) mayHave(name string) bool {
 	return has || h.isPartial || h.count.Load() >= maxShownHosts
 }
 
-// MayServeDefault reports whether the host in the parameter name may already appear in short URLs of the default
-// domain. If so, adding that host as a new domain would break these URLs. Callers use ServesDefault for the hosts that
-// are known to be in use, and MayServeDefault for all other hosts.
+// MayServeDefault reports whether short URLs of the default domain may already use the host "name". If so, adding that
+// host as a new domain would break these URLs. ServesDefault covers the hosts that are known to be in use;
+// MayServeDefault is for all other hosts.
 //
 // With a base URL, the result is false, because all short URLs use the base URL's host. Without a base URL, a short URL
 // gets its host from the request's Host header. Any host may then be in use, so the result is normally true.
 //
-// The exception is a trial cluster: it needs no tokens (guarded is false), it has no trusted proxies, and r arrived
-// over the loopback interface. For a trial cluster, the result is true only if this process has sent a short URL with
-// that host, or if its record of such hosts is incomplete, for example because links existed before the process
-// started.
+// The exception is a cluster that somebody is only trying out. MayServeDefault assumes such a trial if no tokens are
+// required (guarded is false), no trusted proxies are configured, and r arrived over the loopback interface. It then
+// consults this process's record of the hosts that it has used in short URLs. The result is true if name is in the
+// record, or if the record is incomplete, for example because links existed before the process started.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false

@@ -7,13 +7,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// Move replaces one prefix of URLs with another. It never changes a URL that it has produced, so applying it twice is
-// safe.
+// Move replaces one prefix of URLs with another. Applying a Move twice is safe, because it leaves its own results
+// unchanged.
 //
 // The prefix must match the whole host and port, and whole path segments or query parameters. For example,
-// "https://a.example/doc" matches "https://a.example/doc/1", but not "https://a.example/docs". A prefix that ends with
-// a separator such as - or = may also match part of a segment or a parameter. The rest of the URL is kept byte for
-// byte.
+// "https://a.example/doc" matches "https://a.example/doc/1", but not "https://a.example/docs". The exception is a
+// prefix that ends with a separator such as - or =. For example, "https://a.example/doc-" matches
+// "https://a.example/doc-1". The rest of the URL is kept byte for byte.
 type Move struct {
 	from, to prefix
 	nested   bool // to starts with from
