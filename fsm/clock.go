@@ -8,18 +8,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The state machine has its own clock, the replicated clock, which shows the latest time of any log entry. If a
-// leader's clock is a year ahead, a single entry moves the replicated clock a year ahead, where it stands still.
-// Voucher codes and links with a visit limit then expire too early, records that should live for an hour live for
-// a year, and nothing is cleaned up any more.
+// This file deals with a clock that was ahead. The state machine has its own clock, the replicated clock, which shows
+// the latest time of any log entry. If a leader's clock is a year ahead, a single entry moves the replicated clock a
+// year ahead. It then stands still until the real time catches up. Voucher codes and links with a visit limit expire
+// too early, records that should live for an hour live for a year, and nothing is cleaned up any more.
 //
-// SetClock corrects this. It sets the clock back, and treats every timestamp later than the new time as if it were
-// the new time. An admin can repeat SetClock at any time: it corrects the timestamps that are still in the future,
-// if there are any.
+// The command SetClock corrects this. It sets the clock back, and treats every timestamp later than the new time as
+// if it were the new time. An admin can repeat SetClock at any time, to correct any timestamps that are still in the
+// future.
 //
-// SetClock cannot bring back deleted rows. So expired links, tokens and idempotency records are deleted late: the
-// state machine compares their expiry with an earlier reading of the clock, which is at least an hour old
-// (Txn.DueBy). A clock that is wrong for a moment therefore deletes nothing early.
+// SetClock cannot bring back rows that were deleted because they seemed to have expired. So the state machine deletes
+// links, tokens and idempotency records with a delay. It compares their expiry not with the clock, but with a reading
+// of the clock that is at least an hour old (Txn.DueBy). A clock that is wrong for a moment therefore deletes nothing
+// early.
 //
 // Two risks of a wrong clock remain. Keys that a client returned may be issued again before their waiting time is
 // over. And a cluster that has the maximum number of tokens may delete tokens early.

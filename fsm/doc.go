@@ -1,8 +1,10 @@
-// Package fsm is the replicated state machine of kgs. It keeps the two key tables unused_keys and used_keys, the
-// links, and the results of recent commands, with which it answers retries. The package is deterministic: the same
-// log entries cause the same writes on every node, no matter how they are grouped into batches. It reads no clock
-// (each entry contains the leader's time), draws no random numbers (a command that needs a random secret contains
-// it), and knows nothing of networks or HTTP.
+// Package fsm is the replicated state machine of kgs. It keeps track of which keys are free and which are used, in
+// the tables unused_keys and used_keys. It also stores the links, and the results of recent commands, with which it
+// answers retries.
+//
+// The package is deterministic: the same log entries cause the same writes on every node, no matter how they are
+// grouped into batches. It reads no clock, because each entry contains the leader's time. It draws no random numbers,
+// because a command that needs a random secret brings that secret along. And it knows nothing of networks or HTTP.
 //
 // Programs should not import this package: its names may change in any release.
 //
@@ -13,23 +15,23 @@
 // carries a recent value of the leader's hash chain, a running hash of all writes. Each replica compares that
 // value with its own chain, to detect that its state has diverged.
 //
-// For each entry, [Machine.Apply]
+// For each entry, [Machine.Apply] takes these steps:
 //
-//  1. stops the state machine if the entry has an unknown command set, or if this
-//     replica's hash chain differs from the leader's;
-//  2. advances the replicated clock (the latest time of any entry) to the entry's time, and pauses small key spaces
-//     and the redemption of voucher codes if the whole cluster was down for a long time before this entry;
-//  3. applies each command, unless it is a retry of one that has been applied before;
-//  4. deletes some rows that have expired;
-//  5. writes the rows that nearly every command changes, such as the cluster's state, once for the whole entry.
-//     Then it adds the entry's writes to the hash chain.
+//  1. Stops the state machine if the entry has an unknown command set, or if this replica's hash chain differs from
+//     the leader's.
+//  2. Advances the replicated clock (the latest time of any entry) to the entry's time. If the whole cluster was down
+//     for a long time before this entry, Apply also pauses small key spaces and the redemption of voucher codes.
+//  3. Applies each command, unless the command is a retry of one that has been applied before.
+//  4. Deletes some rows that have expired.
+//  5. Writes the rows that nearly every command changes, such as the cluster's state, once for the whole entry.
+//  6. Adds the entry's writes to the hash chain.
 //
 // All entries that raft passes in one call are committed as one store batch. Readers see the entries' writes only
 // after that commit.
 //
-// A malformed command is refused, because a fatal error would stop every node for good. A refused command changes
-// nothing, except that it may advance background work. If the state machine finds that its tables contradict each
-// other, it stops with [ErrDamaged].
+// A malformed command is refused instead of causing a fatal error, because every node would hit that error and stop
+// for good. A refused command changes nothing, except that it may advance background work. If the state machine finds
+// that its tables contradict each other, it does stop, with [ErrDamaged].
 //
 // # Parts
 //

@@ -14,8 +14,9 @@ import (
 // Invariant: the leader of an uninitialized cluster proposes no lease of keys, and no command for which NeedsInit
 // is true.
 //
-// Only the leader enforces this rule, not the state machine. The repair of a damaged log can lose the entry with
-// Initialize, and a state machine that enforced the rule would then refuse every later write.
+// The leader enforces this rule, and the state machine deliberately does not. The repair of a damaged log can lose
+// the entry with Initialize. The cluster would then seem uninitialized, and a state machine that enforced the rule
+// would refuse all the writes that follow in the log.
 
 // initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
 func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
@@ -61,14 +62,14 @@ func (m *Machine) Initialized() bool {
 }
 
 // NeedsInit reports whether the leader must refuse a client's command until an admin has initialized the cluster.
-// That is true of all commands that change data, except Initialize, a restore, and these:
+// That is true of all commands that change data, except these:
 //
-//   - People may sign in and out, so that the web UI can tell them what to do.
-//   - A node may create an admin token for 'kgs token recover', because an init and a restore need an admin
-//     token.
-//   - After the cluster was recovered from one surviving node, the other nodes may report the keys that they
-//     issued (BurnKeys). The cluster is uninitialized at that point if the survivor lacked the log entry with
-//     Initialize.
+//   - Initialize, and a restore.
+//   - Signing in and out, so that the web UI can tell people what to do.
+//   - Creating an admin token for 'kgs token recover', because an init and a restore need an admin token.
+//   - BurnKeys. After the cluster was recovered from one surviving node, the other nodes use this command to report
+//     the keys that they issued. The cluster may be uninitialized at that point, because the survivor may have lacked
+//     the log entry with Initialize.
 func NeedsInit(cmd *pb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_Initialize, *pb.Command_RestoreBackup, *pb.Command_BurnKeys:

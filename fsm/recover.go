@@ -22,8 +22,8 @@ import (
 // have given such a key back in a lost entry, and a second caller may have received it since. So the receipts from
 // before the recovery (proofs that a caller took keys) are no longer accepted for returning keys.
 //
-// No caller waits for the result, so a refusal would go unnoticed. recoverCluster must therefore always succeed, as
-// long as op names the surviving node.
+// No caller waits for the result of this command, so nobody would notice if it were refused. recoverCluster must
+// therefore always succeed, as long as op names the surviving node.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node")

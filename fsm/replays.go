@@ -27,10 +27,10 @@ func ReplaysKeys(result *pb.Result) bool {
 //
 // Before the call, this node must have applied everything that was committed before the retry arrived.
 //
-// In the first three cases, the refusal reuses the error code NOT_RETURNABLE, which here means [ErrKeysReturned].
-// That is unambiguous, because commands that issue keys get this code for no other reason. A new code would break
-// rolling upgrades: a node of an older release would report it as an internal error, and that node's clients would
-// retry.
+// In the first three cases, the refusal has the code NOT_RETURNABLE, which normally refuses a return of keys. For a
+// command that issues keys, the code has no other use, so it can stand for [ErrKeysReturned] there. A new code would
+// break rolling upgrades: a node of an older release would report the unknown code as an internal error, and that
+// node's clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
 	if result.GetReplayed() && cmd.GetCreateLink() != nil {
 		return m.checkLinkReplay(cmd.GetCreateLink(), result)
@@ -76,9 +76,9 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 //   - The key space was small (under ten billion keys) when it was created, and log entries may have been lost
 //     since the answer was stored (see [dedup.InDoubt]).
 //
-// In the same situation, a retried request for keys simply gets new keys. That would be wrong for a link, because
-// the link from the first attempt still exists. For example, a repeated import would silently create a second link
-// for each row.
+// In the second case, a retried request for keys is not refused, but simply gets new keys. A retried CreateLink must
+// not get a new key, because the link from the first attempt still exists. For example, a repeated import would
+// silently create a second link for each row.
 func (m *Machine) checkLinkReplay(op *pb.CreateLink, result *pb.Result) (*pb.Result, error) {
 	if op.Alias != "" || op.TakenKey != "" || result.Found {
 		return result, nil

@@ -10,9 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Work estimates how long a command takes to apply in a large state. One unit is the time to create a link,
-// about 40 us with ten million links. If the commands of a log entry add up to 1,024 units, applying them
-// delays the next entry by at most about 50 ms; see BenchmarkLargestEntries.
+// Work estimates how long a command takes to apply in a large state. The unit is the time to create one link, about
+// 40 us in a state with ten million links. For example, a log entry whose commands add up to 1,024 units takes at
+// most about 50 ms, during which the next entry has to wait; see BenchmarkLargestEntries.
 func Work(cmd *pb.Command) int {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:

@@ -28,12 +28,12 @@ type Checkpoint struct {
 
 // Checkpoint flushes the state, and takes a checkpoint of it. Commits go on meanwhile.
 //
-// The flush behaves like any other: it waits if the disk is full, and stops the store if it fails.
+// Like any flush, this one waits if the disk is full, and stops the store if it fails.
 //
-// If the checkpoint fails after the flush, the store keeps running, but normally assumes that its files are
-// damaged: [DB.Damage] returns the error from then on. The same happens if Checkpoint.WriteTo cannot read a file. A
-// lack of disk space, file descriptors or memory does not count as damage. Even with damaged files, a View may
-// still be able to read all rows.
+// If the flush succeeds but taking the checkpoint fails, the store keeps running. However, it assumes that its files
+// are damaged, and [DB.Damage] returns the error from then on. The same happens if Checkpoint.WriteTo cannot read a
+// file. The exception is a lack of disk space, file descriptors or memory, which does not count as damage. Even with
+// damaged files, a View may still be able to read all rows.
 func (db *DB) Checkpoint() (*Checkpoint, error) {
 	s, err := db.acquire()
 	if err != nil {

@@ -65,11 +65,10 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 	}
 }
 
-// KeepDamage marks the state as damaged beyond repair, so that the store can still be opened to read the intact
-// rows. A normal Open starts any pending compaction. That compaction would reach the damaged rows, and so make
-// every Open fail.
+// KeepDamage marks the state as damaged beyond repair, so that the store can still be opened to read the intact rows.
+// Without the mark, Open would start any pending compaction, which would reach the damaged rows and make Open fail.
 //
-// After KeepDamage, every Open acts as if Options.RowsOnly were set, and so does not compact. Damage then returns
+// With the mark, every Open acts as if Options.RowsOnly were set, and so does not compact. DB.Damage then returns
 // ErrDamagedRows with the given cause.
 func (db *DB) KeepDamage(cause string) error {
 	s, err := db.acquire()
@@ -180,10 +179,11 @@ func checkTable(fsys vfs.FS, dir, name string) (err error) {
 	return errors.Join(table.ValidateBlockChecksums(), table.Close())
 }
 
-// Rewrite replaces the state's files by new ones with the same rows and log position. The guarantees
-// and conditions of Restore apply. Rewrite can repair files that are damaged outside the rows, for
-// example in their bloom filters. For that, open the DB with Options.RowsOnly. If the rows themselves are
-// damaged, the error is ErrCorrupt.
+// Rewrite copies all rows of the state into new files, and keeps the log position. That can repair files that are
+// damaged outside the rows, for example in their bloom filters. For such a repair, open the DB with Options.RowsOnly.
+// If the rows themselves are damaged, the error is ErrCorrupt.
+//
+// Rewrite replaces the state in the same way as Restore, so the same guarantees and conditions apply.
 func (db *DB) Rewrite() error {
 	if !db.writing.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: rewrite while a batch is open", ErrMisuse)

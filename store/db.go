@@ -163,10 +163,11 @@ func (db *DB) removeLeftovers(n uint64) error {
 	return removeIfThere(fsys, fsys.PathJoin(dir, pointerTemp))
 }
 
-// Close flushes, waits for open Views and running reads, and releases the directory. The writer
-// must have stopped and closed its batch. Close always closes the DB, even if it returns an error
-// from the flush or from Pebble. Closing the DB again does nothing, and returns nil. Other methods
-// then fail with ErrClosed.
+// Close flushes the state, waits for open Views and running reads, and releases the directory. Before the call, the
+// writing goroutine must have stopped and closed its batch.
+//
+// The DB is closed even if Close returns an error from the flush or from Pebble. Afterwards, other methods fail with
+// ErrClosed, and a second Close does nothing and returns nil.
 func (db *DB) Close() error {
 	flushErr := db.Flush()
 	s := db.current.Swap(nil)

@@ -54,11 +54,13 @@
 // and directory entries at random. In a disk error, the process keeps running. Each case has a test in crash_test.go,
 // failure_test.go, restore_test.go, draft_test.go, checkpoint_test.go, damage_test.go or open_test.go.
 //
-// After a crash, the next Open normally finds the state as of some earlier Commit, with each batch either complete or
-// absent. That state includes everything that was committed before the last successful Flush was called. Raft replays
-// the later entries. This holds for a crash between Commits, and during a Commit, a Flush, a compaction or a
-// Checkpoint. Half-written files are removed, and so is any Draft or Checkpoint. A crash during Open changes nothing,
-// except that an interrupted first Open is repeated, and gives an empty state.
+// After a crash, the next Open normally finds the state as of some earlier Commit, and raft replays the later
+// entries. Each batch is either complete or absent, and the state includes everything that was committed before the
+// last successful Flush was called. This holds whether the crash came between Commits, or during a Commit, a Flush, a
+// compaction or a Checkpoint. Open removes half-written files, and any Draft or Checkpoint.
+//
+// A crash during Open itself changes nothing. If that was the very first Open, the next one starts over with an empty
+// state.
 //
 // Restore, Rewrite, Batch.Replace and Batch.Switch build a new state directory, and then switch to it by renaming a
 // file to CURRENT-STATE. After a crash, Open finds one complete state, and removes the other directory:
@@ -96,10 +98,13 @@
 // Pebble's Get does not use the bloom filters of the last level (L6). So lookups use iterators, which do use these
 // filters. Looking up an absent key then takes 1.4 us instead of 8 us.
 //
-// A batch reuses its iterators. Checking that a key is absent and then putting it takes 2.6 us, compared with 7.8
-// us for Get and Set on Pebble's indexed batch. The store still keeps its writes in an indexed batch, which costs
-// 0.11 us per Put. The alternative, a plain batch with a map beside it, is no faster. Most lookups of idempotency
-// records and of new link names skip the memtables; see unflushed.go.
+// A batch reuses its iterators. Checking that a key is absent and then putting it takes 2.6 us this way, compared
+// with 7.8 us for Pebble's own Get and Set.
+//
+// A batch must be able to read its own writes, so it keeps them in Pebble's indexed batch, which costs 0.11 us per
+// Put. The alternative, a plain batch with a map beside it, is no faster.
+//
+// Most lookups of idempotency records and of new link names skip the memtables; see unflushed.go.
 //
 // Pebble steps over deleted rows one by one until it compacts them, and a large store can keep millions of
 // them. When a Batch or a Reader meets many deleted rows, in any table, the store remembers their key range,

@@ -7,10 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// failStopFS wraps the file system of one Pebble instance. After the first failure, it lets no more writes reach
-// the disk, so the next Open finds the state as it was after some earlier commit. Without failStopFS, Pebble would
-// retry, and could append to its manifest (the list of its files) although the last sync failed. The manifest could
-// then list files that are lost.
+// failStopFS wraps the file system of one Pebble instance. After the first failure, it lets no more writes reach the
+// disk, so the next Open finds the state as it was after some earlier commit. Without failStopFS, Pebble would carry
+// on after a failed sync, and could add files to its manifest (the list of its files) that the disk has lost.
 //
 // A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync is never
 // retried, because the kernel may have dropped the unsynced data when it reported the error.
@@ -150,9 +149,9 @@ func (f *failStopDir) Sync() error {
 // failStopManifest is Pebble's manifest file. Like failStopDir, it records a failed write or sync, but
 // reports success to Pebble.
 //
-// If Pebble saw the failed write, it would retry the flush forever. Normally the store slows such retries down, by
-// sleeping whenever Pebble creates a file (see retryPause). But some flushes create no file, so their retries would
-// become a busy loop.
+// If Pebble saw the failure, it would retry the flush forever, possibly in a busy loop. The store normally slows such
+// retries down by sleeping whenever Pebble creates a file (see retryPause). That is not enough here, because some
+// flushes create no file.
 type failStopManifest struct {
 	failStopDir // for its Sync; the File is a failStopFile
 }

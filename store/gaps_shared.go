@@ -14,9 +14,13 @@ const maxMissed = 1024
 // only deleted rows, and that reads can skip. Each Batch or Reader starts with a copy of the known gaps. When it
 // ends, it adds the gaps that it found.
 //
-// A gap must never hide a live row. So a commit removes its new keys from the gaps before it writes the rows. And
-// it adds deleted keys to the gaps only after it has deleted the rows. The gaps are therefore valid for a snapshot
-// that is taken at any time, even during a commit.
+// A gap must never hide a live row, so a commit works in this order:
+//
+//  1. It removes the keys of its new rows from the gaps.
+//  2. It writes and deletes the rows.
+//  3. It adds the keys of the deleted rows to the gaps.
+//
+// The gaps are therefore valid for a snapshot that is taken at any time, even during a commit.
 type sharedGaps struct {
 	mu         sync.Mutex
 	known      gapSet

@@ -67,9 +67,10 @@ const (
 	// l0Compaction is Pebble's L0CompactionThreshold. Pebble compacts level 0 when the number of its sublevels
 	// (layers of overlapping files) reaches half of this value, so here at 5 sublevels.
 	//
-	// The value is higher than Pebble's default of 4 because kgs writes random keys. Level 0 therefore overlaps all
-	// of the next level, and every compaction rewrites that whole level. Fewer, larger compactions save a tenth of
-	// the CPU time of an import, at the cost of one more bloom filter check per read.
+	// The value is higher than Pebble's default of 4, to make compactions rarer. They are expensive because kgs
+	// writes random keys: level 0 overlaps all of the next level, so every compaction rewrites that whole level.
+	// Fewer, larger compactions save a tenth of the CPU time of an import, at the cost of one more bloom filter check
+	// per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 
@@ -134,14 +135,14 @@ func (o Options) draftRoom() int {
 
 // fileBytes returns the size of new files in the nth level that has files, counted from 0.
 //
-// Pebble's default is 2 MiB in level 0, and twice as much in each further level. But an iterator keeps only one
-// file of each level open, so with small files, most lookups of a random key must switch files in every level.
-// So a node with large memtables writes files of at least 8 MiB.
+// Pebble's default is 2 MiB in level 0, and twice as much in each further level. Such small files slow down lookups
+// of random keys: an iterator keeps only one file of each level open, so most lookups must switch files in every
+// level. So fileBytes raises the size to at least an eighth of a memtable, which is 8 MiB with 64 MiB memtables.
 //
-// Do not raise that size, because larger files have larger bloom filters: with short rows, the filter takes up to a
-// quarter of the file. Pebble caches a filter only if it fits into one shard of the cache, and on a machine with
-// many cores a shard can be as small as 4 MiB. With files of 16 MiB, each lookup on such a machine read the filter
-// from disk again, and took a millisecond.
+// Do not raise that minimum, because a file's bloom filter must fit into one shard of the block cache, or Pebble does
+// not cache it. With short rows, the filter takes up to a quarter of the file, and on a machine with many cores a
+// shard can be as small as 4 MiB. With files of 16 MiB, each lookup on such a machine read the filter from disk
+// again, and took a millisecond.
 func (o Options) fileBytes(n int) int64 {
 	return max(2<<20<<n, int64(o.MemTableBytes/8))
 }

@@ -13,11 +13,13 @@ import (
 // reads. Open Views and Scans keep the old state until they are closed. Restore reads r exactly
 // to the end of the stream.
 //
-// It builds a new directory beside the old one, so both need disk space for a while. On an
-// error (truncated or damaged stream, full disk), the old state is unchanged and stays in use,
-// and the new directory is removed. There is one exception: if the sync after the switch fails,
-// a power loss could leave either state. Then the store stops accepting writes (ErrFailed), and
-// the next Open uses the state it finds.
+// Restore builds a new directory beside the old one, so both need disk space for a while. On an error, such as a
+// truncated or damaged stream or a full disk, the old state is unchanged and stays in use, and the new directory is
+// removed.
+//
+// The exception is an error in the last step, the sync that makes the switch to the new directory durable. A power
+// loss could then leave either state. So the store stops accepting writes (ErrFailed), and the next Open uses the
+// state that it finds.
 //
 // Call it on the writer's goroutine, with no batch open.
 func (db *DB) Restore(r io.Reader) (Applied, error) {
@@ -110,12 +112,12 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes fresh.
 func (db *DB) install(old, fresh *state) error {
-	// While the new state was being built, its writes failed at once if the disk was full. The call of arm makes
-	// them wait for space instead. The disk now holds both states and may well fill up, and a compaction of the new
-	// state must not fail in the middle of the switch.
+	// From here on, writes of the new state must wait for space if the disk is full, and arm switches that on. (While
+	// the state was being built, they failed at once.) The disk now holds both states and may well fill up, and a
+	// compaction of the new state must not fail in the middle of the switch.
 	//
-	// The check below can miss a write that has just failed, if Pebble has not reported the failure yet. In that
-	// rare case the node stops, and restarts with the new state.
+	// A write may have failed just before arm. The check below misses that failure if Pebble has not reported it yet.
+	// In that rare case the node stops, and restarts with the new state.
 	fresh.failure.arm(func(error) {})
 	if err := fresh.failure.Err(); err != nil {
 		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))

@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/stack"
 )
 
-// state is one generation of the data: one directory, one Pebble instance. Restore puts a new
-// one in its place. Readers of the old state hold references to it, and its directory is
-// removed with the last reference.
+// state is one version of the store's data: a directory, and the Pebble instance that has opened it. Restore replaces
+// the current state with a new one. Readers may still hold references to the old state, so its directory is removed
+// when the last reference is released.
 type state struct {
 	dir       string
 	pdb       pebbleReader
@@ -59,11 +59,13 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	// pebble.Open can take seconds. Although the store writes no WAL, Pebble keeps an empty WAL file. Open flushes
 	// that file, and then waits for the compactions that the flush has started.
 	//
-	// Do not remove the WAL file to save that time, because the flush also syncs Pebble's manifest (its list of
-	// files). Open deletes the files that the manifest no longer lists. If the previous process was killed before
-	// it synced the manifest, a power loss could bring back an older manifest that still needs those files. (Only a
-	// Checkpoint from another node comes without the WAL file. That is safe, because its files are durable
-	// already.)
+	// Do not remove the WAL file to save that time. The flush also syncs Pebble's manifest (its list of files), and
+	// that sync is needed. The previous process may have been killed before it synced the manifest. Open deletes the
+	// files that this manifest no longer lists. Without the sync, a power loss could then bring back an older
+	// manifest, which still needs the deleted files.
+	//
+	// Only a Checkpoint from another node comes without the WAL file. That is safe, because its files are durable
+	// already.
 	var pdb *pebble.DB
 	var err error
 	f.whileOpening(func() { pdb, err = pebble.Open(dir, p) })

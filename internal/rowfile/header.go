@@ -86,13 +86,13 @@ func (h *Header) rank() rank {
 	return r
 }
 
-// FindHeader finds the table's header among the lines above the first data row. It chooses the line with the most
-// column names that the vocabulary v knows, or else the first line that is as wide as the table. It returns nil if it
-// finds no header. It returns an error if the header comes after a line that could be data, because that line would be
-// lost.
+// FindHeader finds the table's header among the lines above the first data row, or returns nil if there is none. It
+// chooses the line with the most column names that the vocabulary v knows. Failing that, it chooses the first line
+// that is as wide as the table. Such a line may contain no known name, and the caller must then decide whether the
+// line really names columns, or is just a title above a plain list.
 //
-// The header may contain no known name. The caller must then decide whether the row really names columns, or is
-// just a title above a plain list.
+// The lines above the header are not read as rows. So if one of them could be data, FindHeader returns an error
+// rather than lose that line.
 func (p *Preview) FindHeader(v Vocabulary) (*Header, error) {
 	header, err := p.bestRow(v)
 	p.Padding = p.paddingOf(header, v)

@@ -7,15 +7,18 @@
 // as wide as the table. The separator, such as a comma or a tab, is the character that splits the header into its
 // names. In JSON, each object is a row, and the object's members are the cells.
 //
-// No row is lost silently: a command applies the row, finds it already applied, or lists it as refused. To keep that
-// promise, the package skips a line as a title or a header only if the line could not be a row. A command also checks
-// for faults that affect the whole file before its first write (see account.go). If a file is ambiguous, the error
-// names the line and the cause.
+// The commands that read such files promise that no row is lost silently: each row is applied, found to be applied
+// already, or listed as refused. To keep that promise, this package skips a line as a title or a header only if the
+// line could not be a row. And before its first write, a command checks for faults that affect the whole file (see
+// account.go). If a file is ambiguous, the error names the line and the cause.
 //
-// Open applies all these rules. The importer of links calls the steps itself
-// (Preview.FindHeader and then Table, or JSON), because it can also recognize a column by the URLs in it.
-// Lists of blocked words and of excluded keys use Words and Grid instead. Such lists have no known column
-// names, and a wrongly guessed header would hide the lines above it.
+// There are three ways to read a file:
+//
+//   - Open applies all these rules.
+//   - The importer of links calls the steps itself, because it can also recognize a column by the URLs in it. For a
+//     table, the steps are Preview.FindHeader and then Table. For JSON, the step is JSON.
+//   - Words reads a list of blocked words, and Grid a list of excluded keys. Neither looks for a header: such lists
+//     have no known column names, and a wrongly guessed header would hide the lines above it.
 //
 // A reader needs bounded memory for any number of rows.
 package rowfile

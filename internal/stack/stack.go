@@ -4,8 +4,9 @@ package stack
 // Grow enlarges the stack of the calling goroutine to at least 16 KiB. If you start a new goroutine for every
 // write, call Grow at the start of that goroutine. This speeds up the writes of a single client by about 7 %.
 //
-// A goroutine starts with as little as 2 KiB. The runtime doubles a full stack and adjusts every
-// frame on it, which is cheap only while there are few frames.
+// A goroutine's stack starts with as little as 2 KiB. Whenever the stack is full, the runtime doubles it, and has to
+// adjust every frame on it. So it is cheaper to grow the stack at the start, while there are few frames, than later
+// in a deep call.
 func Grow() { largeFrame(0) }
 
 // largeFrame reads its array at an unknown index, so the compiler must keep the array.

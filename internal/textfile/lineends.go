@@ -8,9 +8,10 @@ import (
 // EndsLinesWithCR reports whether a text ends its lines with \r alone, as "CSV (Macintosh)" does. The
 // first line end outside quotes decides, because a quoted cell may have line breaks of another kind.
 //
-// A \r in front of a separator or a space may be left over from a Windows line end. For example, if awk adds a column
-// to a Windows file, a line becomes "url\r,password\n". Ending the line at that \r would cut each link off from its
-// password. So such a \r counts as a line end only if no \n ends a line.
+// A \r in front of a separator or a space is ambiguous, because it may be left over from a Windows line end. For
+// example, if awk adds a column to a Windows file, a line becomes "url\r,password\n". Ending the line at that \r
+// would cut each link off from its password. So such a \r counts as a line end only if the text has no line that ends
+// with \n.
 func EndsLinesWithCR(start []byte) bool {
 	isQuoted, sawCR := false, false
 	for i, b := range start {

@@ -13,21 +13,25 @@ import (
 type IsSmall func(keyspace string) bool
 
 // InDoubt reports whether the keys in a stored answer may also have been issued to a second caller. If so, a retry
-// must not get these keys. index is the log index of the answer. The result matters only for key spaces that were
-// small when they were created (see [IsSmall]).
+// must not get these keys. index is the log index at which the answer was stored. The result matters only for key
+// spaces that were small when they were created (see [IsSmall]).
 //
-// For example, node n1 stores an answer with keys for Ann, but the answer never reaches her. The cluster is then
-// recovered from n3, which lacks that log entry, and gives the same keys to Bob. Later n3 is lost too, and the
-// cluster is recovered from n1. Now the cluster has Ann's answer, and knows nothing of Bob. The admin's list of keys
-// in use has the keys, but does not say whose they are. If Ann retried and got the stored answer, she and Bob would
-// have the same keys.
+// For example:
+//
+//  1. Node n1 stores an answer with keys for Ann, but the answer never reaches her.
+//  2. The cluster is recovered from n3, which lacks that log entry, and gives the same keys to Bob.
+//  3. n3 is lost too, and the cluster is recovered from n1. The cluster now has Ann's answer, and knows nothing of
+//     Bob.
+//
+// If Ann retried and got the stored answer, she and Bob would have the same keys. The list of keys in use, which the
+// admin supplies after a recovery, does not prevent that: it has the keys, but does not say whose they are.
 //
 // An answer is in doubt if it was stored before either of these events:
 //
 //   - The latest recovery or restore that may have lost log entries.
-//   - The losing side of a split brain reported an excluded key (one that an admin barred from being issued), and
-//     this side had already used that key (ClusterState.OverlapReportedAt). The admin may have excluded the key
-//     because another caller has it.
+//   - A suspicious report after a split brain (ClusterState.OverlapReportedAt). The losing side reported a key that
+//     an admin had excluded from being issued, but this side had already used that key. The admin may have excluded
+//     the key because another caller has it.
 func InDoubt(state *pb.ClusterState, index uint64) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {

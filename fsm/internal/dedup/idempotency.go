@@ -109,9 +109,10 @@ func (f *Filter) encodeResult(cmd *pb.Command, result *pb.Result) []byte {
 // idempotency key. For a command that changes a voucher code, recordKey appends a hash of the request (its
 // fingerprint).
 //
-// The reason is that such a command stores no record if it succeeds, so its idempotency key stays free. Suppose
-// that a redemption with the key K succeeds, and a different request then stores a record under K. Without the
-// fingerprint, a retry of the redemption would find that record, and be refused for reusing K.
+// The fingerprint is needed because a successful change of a voucher code stores no record. So a different request
+// can later use the same idempotency key. For example, a redemption with the key K succeeds, and another request then
+// stores a record under K. Without the fingerprint, a retry of the redemption would find that record, and be refused
+// for reusing K.
 func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
 	key := cmd.Idempotency
 	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {
@@ -150,8 +151,10 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 //
 // Earlier command sets did not record that index, so EstimateReissued has to estimate it. A returned key is issued
 // again only after a waiting time, the quarantine. So only answers that are older than the quarantine can be
-// affected, and EstimateReissued chooses an index that covers all of them. Such old answers have normally expired.
-// But they become valid again if an admin sets back a clock that was ahead.
+// affected, and EstimateReissued chooses an index that covers all of them.
+//
+// Normally, such old answers have expired, and no retry gets them anyway. They matter if an admin sets back a clock
+// that was ahead, because they then become valid again.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
@@ -256,9 +259,9 @@ func (f *Filter) forgetRecord(expiry []byte) {
 // ForgetKeyRequests deletes the stored answers to requests for keys, if their log index is above committed. A retry
 // of such a request then gets new keys.
 //
-// A recovery from one surviving node calls ForgetKeyRequests, with the last index that is known to be committed.
-// The lost nodes may never have received the survivor's later entries, and may have issued the same keys to other
-// callers.
+// ForgetKeyRequests is called when a cluster is recovered from one surviving node, and committed is the last index
+// that is known to be committed. The survivor's later entries may never have reached the lost nodes. Those nodes may
+// then have issued the keys of these entries to other callers, so a retry must not get the same keys.
 func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {

@@ -18,10 +18,12 @@ func New(code pb.Code, format string, args ...any) *pb.Result {
 // MaxDetail limits the text of a refusal, in bytes. The text is stored as long as the result.
 const MaxDetail = 1000
 
-// FixedText makes the text of a refusal identical in all builds. A text may quote the caller's input with %q, which
-// escapes unprintable characters. But which characters are printable depends on the Unicode version of the Go
-// release. So FixedText escapes every non-ASCII character after the first quotation mark, where quoted input can
-// begin. It also shortens a text of more than MaxDetail bytes by cutting out the middle.
+// FixedText makes the text of a refusal identical in all builds of kgs. It also shortens a text of more than
+// MaxDetail bytes, by cutting out the middle.
+//
+// Builds can differ if a text quotes the caller's input with %q. That verb escapes unprintable characters, and which
+// characters are printable depends on the Unicode version of the Go release. So FixedText escapes every non-ASCII
+// character from the first quotation mark on.
 func FixedText(text string) string {
 	if from := strings.IndexByte(text, '"'); from >= 0 {
 		quoted := []byte(text[:from])

@@ -48,9 +48,11 @@ type Txn struct {
 // Uses reports whether the cluster uses this command set, or a newer one.
 func (tx *Txn) Uses(version uint32) bool { return cmdset.Of(tx.State) >= version }
 
-// Fail stops the state machine, unless err is nil. The usual reason is a damaged table. The current command
-// still runs to its end, as it does after an error of the store's batch, but nothing of its entry is
-// committed.
+// Fail records err as a fatal error of the state machine. The usual reason is a damaged table. If err is nil, Fail
+// does nothing.
+//
+// Fail does not interrupt the current command, which runs to its end. The state machine stops afterwards, and commits
+// none of the writes of the current log entry. An error of the store's batch has the same effect.
 func (tx *Txn) Fail(err error) { tx.failed = cmp.Or(tx.failed, err) }
 
 // Err returns the error of the batch, or else the first one that was passed to Fail. A batch

@@ -34,13 +34,13 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn marks all keys below a limit as used, so that they are not issued after the restore (spare.go has the
-// exceptions). It handles one tier, which is a key space's keys of one length. The limit is the tier's planned
-// HighWaterMark.
+// burn marks the keys of one tier (a key space's keys of one length) as used, so that they are not issued after the
+// restore. It covers the positions (key numbers) below a limit, which is planned.row.HighWaterMark. spare.go
+// describes which of these keys are freed again.
 //
 // The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For example,
-// if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for
-// [100, 150) and [200, 1000).
+// if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for [100, 150)
+// and [200, 1000).
 func (e *edit) burn(planned *plannedSpace) {
 	id, burnLimit := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
@@ -87,11 +87,12 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
 	// If the restore replaces this cluster's key spaces with the backup's, drop this row of used keys. The row names
-	// its keys by number, and the numbers will stand for different keys afterwards. No issued key is forgotten:
-	// either a leader only reserved these keys and never handed them out, or the restore will be refused at its end.
+	// its keys by number, and the numbers will stand for different keys afterwards. Dropping the row is safe. If the
+	// cluster really issued these keys, the restore will be refused at its end. Otherwise a leader only reserved
+	// them, and nobody has received them.
 	//
-	// Restores by older releases may have no job (no BeginRestore), and these kept the row. A node that replays
-	// such a restore from the log must keep the row too, or its state hash would differ.
+	// Older releases could restore without a job (no BeginRestore), and then kept the row. A node that replays such a
+	// restore from the log must keep the row too, or its state would differ from that of the other nodes.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}

@@ -33,9 +33,9 @@ type plannedSpace struct {
 // continueSpace merges two rows that describe the same tier (a key space's keys of one length), and returns the
 // tier's row after the restore. own is this cluster's row, and backed is the backup's row or nil.
 //
-// The result is mostly a copy of own. But it has the higher of the two values of HighWaterMark (the number of the
-// next new key), so that new keys begin after those of both the cluster and the backup. The keys in the leader's
-// buffer will never be issued, and are counted as lost.
+// The result is mostly a copy of own. But its HighWaterMark (the number of the next new key) is the higher of the two
+// rows' values, so that new keys begin after the keys of both the cluster and the backup. Keys that the leader has
+// reserved in its buffer will never be issued, so the result counts them as lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -74,10 +74,14 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 // each tier (a key space's keys of one length). Each tier gets a burn limit: the restore marks all free keys below
 // that position as used.
 //
-// The limit is at least the tier's HighWaterMark, below which all known keys lie. More keys may have been issued
-// without a record in the cluster or the backup. So in the tier with the longest keys, the limit is raised by a
-// safety margin. The admin can demand a still higher limit (a floor). If the limit covers the whole tier and the
-// key space can grow, setBurnLimits adds a tier with longer keys.
+// The limit is chosen as follows:
+//
+//   - It is at least the tier's HighWaterMark, the position below which all known keys lie.
+//   - In the tier with the longest keys, it is raised by a safety margin, because more keys may have been issued
+//     without a record in the cluster or the backup.
+//   - The admin can demand a still higher limit, called a floor.
+//
+// If the limit covers the whole tier and the key space can grow, setBurnLimits adds a tier with longer keys.
 func (p *plan) setBurnLimits(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	if p.result.Disaster {
@@ -178,11 +182,13 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The report promises that no key below its HighWaterMark will be issued. After restoring a backup of a lost
-	// cluster, the admin relies on that to check that all keys of the lost cluster are covered. But the restore may
-	// leave some keys below the real mark free (s.spared). In that case, report the first free position as the
-	// mark. This concerns related backups (see related.go), and suspended key spaces that keep some free keys
-	// (s.keeps).
+	// The restore's report promises that no key below the reported HighWaterMark will be issued. An admin who has
+	// restored the backup of a lost cluster relies on that, to check that the lost cluster's keys all lie below the
+	// mark.
+	//
+	// But the restore may leave some keys below the row's mark free (s.spared), which would break the promise. So
+	// report the first free position instead. This is needed for a backup of another cluster with the same key spaces
+	// (see related.go), and for a suspended key space that keeps some free keys (s.keeps).
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

@@ -8,10 +8,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// fillCodes writes the table of voucher codes into the new state that the restore is building. The result must have
-// the redemptions and revocations of both the cluster and the backup. So fillCodes copies the cluster's rows. If a
-// row of the backup has something that the cluster lacks, fillCodes stores that row under a temporary key, and
-// finishCodes later merges the two versions.
+// fillCodes writes the table of voucher codes into the new state that the restore is building. That table must end up
+// with the redemptions and revocations of both the cluster and the backup. So fillCodes first copies the cluster's
+// rows. Then it looks for rows of the backup that record something that the cluster lacks, and stores each of these
+// under a temporary key. finishCodes later merges them into the cluster's rows.
 //
 // If the restore replaces the cluster's key spaces with the backup's, fillCodes just copies the backup's rows. Such
 // a restore is only allowed if the cluster has issued no voucher codes.

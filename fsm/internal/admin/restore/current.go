@@ -26,12 +26,13 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// burnedRow returns a row of used_keys that marks the positions up to end as burned, which means that their keys
-// are never issued. The row records which log entry burned them.
+// burnedRow returns a row of used_keys that marks the positions (key numbers) up to end as burned, which means that
+// their keys are never issued.
 //
-// A restore normally spans several log entries, from BeginRestore to RestoreBackup. A replica may build the row in
-// the background, before the entry with RestoreBackup exists. So the row names the entry with BeginRestore (c.job).
-// Only a restore without BeginRestore uses the entry with RestoreBackup.
+// The row must name the log entry that burned the keys. A restore normally spans several entries, from BeginRestore
+// to RestoreBackup, and the row names the first of these (c.job). It cannot name the last, because a replica may
+// build the row in the background, before that entry exists. If the restore has no BeginRestore, the row names the
+// entry with RestoreBackup.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -55,9 +56,9 @@ func (c current) burnedRow(end uint64) *pb.Used {
 
 // tombstone returns the row that marks a link as deleted by the restore. The row keeps the link's key reserved.
 //
-// A replica may build the row in the background, before it knows when the restore will end. So the time of deletion
-// is the time at which the restore job began, or the link's time of creation if that is later. A restore without a
-// job uses the current time.
+// The row needs a time of deletion. That cannot be the end of the restore, because a replica may build the row
+// earlier, in the background. So it is the time at which the restore began (c.job), or the link's time of creation if
+// that is later. If the restore has no job, that is, no BeginRestore, it is the current time.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {
@@ -104,9 +105,10 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 
 // isPristine reports whether this cluster has never issued a key or created a link.
 //
-// While a restore is still being prepared in the background, isPristine checks only for links. It cannot tell yet
-// whether keys were issued, because the unissued keys in the leader's buffer are recorded as used too. The leader
-// gives these keys back just before it completes the restore, and from then on isPristine checks the keys as well.
+// While a restore is still being prepared in the background, isPristine ignores keys, and checks only for links. At
+// that stage, the state does not show whether keys were issued: the leader has reserved keys for its buffer, and
+// these are recorded as used even if nobody has received them. The leader gives the unissued keys back just before it
+// completes the restore, and from then on isPristine checks the keys as well.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

@@ -11,12 +11,13 @@
 // state from its own state and the staged rows. The store puts the new state in place
 // atomically, together with the other effects of the entry.
 //
-// So the restore is complete once its entry is committed: every replica that applies the entry,
-// or installs a later snapshot, has the restored state. A crash at any step leaves either the
-// old or the new state. If the leader fails, the command is retried with the same request id.
-// (raft's own Restore replaces the leader's state before any other node knows about it. If that
-// leader fails, the cluster continues without the restore, and one node has a state that was
-// never agreed on.)
+// So the restore is complete once its entry is committed: every replica that applies the entry, or installs a later
+// snapshot, has the restored state. A crash at any step leaves either the old or the new state. If the leader fails,
+// the command is retried with the same request id.
+//
+// kgs does not use raft's own Restore, because that replaces the leader's state before any other node knows about it.
+// If the leader failed at that point, the cluster would continue without the restore, and one node would have a state
+// that was never agreed on.
 //
 // # Building the new state
 //
@@ -37,10 +38,11 @@
 // after a restart for example, takes all three steps when it applies RestoreBackup. So does every replica if the
 // restore has no job.
 //
-// Prepared and unprepared replicas get the same rows, because no large table depends on the entry with
-// RestoreBackup. For example, the rows that mark deleted links (tombstones) and burned keys get the time and index
-// of BeginRestore. The replicas compare a hash of all rows, so a replica whose preparation went wrong stops.
-// RestoreBackup still makes every decision, including how many keys to burn.
+// Prepared and unprepared replicas must get the same rows. A replica prepares its draft before the entry with
+// RestoreBackup exists, so no large table may depend on that entry. For example, the rows that mark deleted links
+// (tombstones) and burned keys get the time and index of BeginRestore instead. Still, every decision, including how
+// many keys to burn, is made when RestoreBackup is applied. The replicas compare a hash of all rows, so a replica
+// whose preparation went wrong stops.
 //
 // A link gets the backup's fields, but keeps the cluster's count toward its visit limit if that is higher (see
 // visits.go). So a one-time link that was used after the backup stays used up, as a redeemed voucher stays spent.
@@ -60,10 +62,12 @@
 //   - The caller has a receipt, the signed proof that it was given the key, from before a disaster (see below).
 //   - An admin restores a link with that key.
 //
-// The restore spares some positions below the new mark (see spare.go). Each new leader skips some positions at
-// random, and the log shows that nobody received their keys. A restore job leaves these positions unused, unless
-// they may have been issued outside this log: by lost log entries, or by another cluster with the same key spaces.
-// The restore also spares some unused keys of a small key space that it would otherwise nearly use up.
+// The restore spares some positions below the new mark, so that their keys can still be issued (see spare.go):
+//
+//   - Each new leader skips some positions at random, and the log shows that nobody received their keys. A restore
+//     job leaves these positions unused. It does burn them if their keys may have been issued without a record in
+//     this log: by lost log entries, or by another cluster with the same key spaces.
+//   - If the restore would nearly use up a small key space, it spares some of that key space's unused keys.
 //
 // An alias is a key that a user chose for a link. Aliases above the high-water mark stay used. If this cluster has
 // a link that the backup lacks, the restore replaces the link with a tombstone, so its key or alias is burned too.
@@ -74,32 +78,41 @@
 // keys outside the cluster. The argument fails if somebody rolled back the data directories of all nodes, because
 // the cluster has then forgotten some leases. For that case, the restore adds a safety margin.
 //
-// A backup of another cluster, or a backup with other key spaces, brings its own permutations (the mappings
-// from positions to keys). The cluster adopts those key spaces, but refuses the restore in these cases:
+// # Backups of other clusters
 //
-//   - This cluster has ever issued a key, excluded a key or created a link. Its keys would have other
-//     positions in the backup's key spaces.
-//   - Before command set 20: the admin has not set a floor (a position below which no key is issued) for each key
-//     space. This cluster cannot know how many keys the other cluster issued after the backup.
-//   - The admin has set a general floor, for all key spaces that have no floor of their own, and that floor would
-//     use up all keys of one key space. kgs does not guess a lower floor for that key space.
+// Each key space has a permutation, which maps its positions to keys. A backup of another cluster, or a backup with
+// other key spaces, brings its own permutations. The cluster then adopts the backup's key spaces in place of its own.
+// It refuses to do so if it has ever issued a key, excluded a key or created a link, because those keys would have
+// other positions in the backup's key spaces.
 //
-// The two rules for floors also apply to this cluster's own backup, if the backup includes the effects of log
-// entries that the cluster has lost (see package lostlog).
+// This cluster cannot know how many keys the other cluster issued after the backup. The admin can supply that
+// knowledge as a floor: a position below which no key will be issued. There are two rules for floors:
 //
-// From command set 20 on, kgs no longer demands a floor for such a backup, or for a backup of another cluster.
-// Instead, the restore counts as a disaster: an event after which callers may hold keys that the log does not show.
-// Any restore with a floor is a disaster too. After a disaster, the restore burns a wide margin, and small key
-// spaces issue no keys until an admin resumes them (package disaster).
+//   - Before command set 20, the restore is refused unless the admin has set a floor for each key space.
+//   - The admin can set a general floor, for all key spaces that have no floor of their own. If that floor would use
+//     up all keys of one key space, the restore is refused. kgs does not guess a lower floor for that key space.
+//
+// Both rules also apply to this cluster's own backup if the backup is newer than the log, that is, if it includes the
+// effects of log entries that the cluster has lost (see package lostlog).
+//
+// From command set 20 on, neither kind of backup needs a floor. Instead, the restore counts as a disaster: an event
+// after which callers may hold keys that the log does not show. Any restore with a floor is a disaster too. After a
+// disaster, the restore burns a wide margin, and small key spaces issue no keys until an admin resumes them (package
+// disaster).
+//
+// # Related backups
 //
 // Suppose that cluster B has adopted a backup of cluster A. A's other backups then use the same permutations as B,
-// and are called related backups. B can merge a related backup into its state at any time, under the same rules for
-// floors. B keeps its key spaces, voucher codes and high-water marks, and adds the key spaces and tiers that only
-// the backup has. The safety margin then counts from the backup's high-water mark, not from B's. The restore is
-// refused if A and B have each added a key space or a tier that the other lacks.
+// and are called related backups. B can restore a related backup at any time, under the same rules for floors. Such a
+// restore is a merge:
 //
-// So if B restores several related backups, their margins do not add up: only the margin above the highest
-// high-water mark counts. Each further restore also burns the keys that B has generated but not issued, about 1 %
-// of a small key space. Keys that only a newer backup has issued count as burned. A key space that B already has
-// keeps its settings, and an issued voucher code stays valid even if another backup excludes it.
+//   - B keeps its key spaces with their settings, its voucher codes and its high-water marks. An issued voucher code
+//     stays valid even if the backup excludes it.
+//   - B adds the key spaces and tiers that only the backup has. But if A and B have each added a key space or a tier
+//     that the other lacks, the restore is refused.
+//   - Keys that only a newer backup shows as issued count as burned.
+//
+// The safety margin starts at the backup's high-water mark, not at B's. So if B restores several related backups,
+// their margins overlap instead of adding up: only the margin above the highest mark counts. However, each further
+// restore also burns the keys that B has generated but not issued, about 1 % of a small key space.
 package restore

@@ -81,13 +81,13 @@ func (p *plan) costs() []burn.Cost {
 	return burn.Compare(before, after, p.suspended)
 }
 
-// withStandInSecrets returns copies of the key spaces in a backup's header, each with a made-up secret. A real
-// restore compares secrets to tell whether the backup and the cluster have the same key spaces. But an estimate has
-// only headers, which omit the secrets.
+// withStandInSecrets returns copies of the key spaces in a backup's header, each with a made-up secret
+// (PermutationKey). A real restore compares secrets to tell whether the backup and the cluster have the same key
+// spaces. But an estimate has only headers, which omit the secrets.
 //
-// As a substitute, withStandInSecrets uses the creation time of the first key space, in milliseconds. Two headers
-// with the same creation time almost certainly have the same first key space. They then have the same real secrets
-// too, because all secrets derive from that of the first key space.
+// The made-up secret is the time at which the cluster's first key space was created, in milliseconds. That works
+// because all real secrets derive from the first key space's secret. If two headers agree on that time to the
+// millisecond, they almost certainly agree on the real secrets too.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

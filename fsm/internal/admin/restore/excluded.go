@@ -14,10 +14,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// An exclusion is a key that an admin has told the cluster never to issue. A restore keeps the exclusions of
-// both the cluster and the backup. If both exclude the same key, the cluster's row wins. A cluster that has
-// exclusions may not replace its key spaces with the backup's: exclusions are stored as positions, which
-// would then stand for other keys.
+// An exclusion is a key that an admin has told the cluster never to issue. A restore keeps the exclusions of both the
+// cluster and the backup. If both exclude the same key, the cluster's row wins.
+//
+// An exclusion is stored as the key's position (its number in the key space). In other key spaces, that position
+// would stand for another key. So if the cluster has exclusions, a restore may not replace the cluster's key spaces
+// with the backup's.
 
 // tierID identifies a tier (the keys of one length) as the rows of excluded_keys do.
 type tierID struct {
@@ -71,13 +73,13 @@ func (e *edit) followExcluded(t store.Table, key []byte) {
 	}
 }
 
-// passExclusions computes the plan p again, now that the positions of the excluded keys are known. An excluded key
-// is a key that an admin has told the cluster never to issue.
+// passExclusions refines the restore's plan p, by taking into account where the excluded keys lie. An excluded key is
+// a key that an admin has told the cluster never to issue.
 //
 // Keys may have been issued after the backup, so the plan estimates which position (key number) the cluster had
-// reached. Excluded keys are skipped, and so change that estimate: issuing 100 keys uses 110 positions if 10
-// excluded keys lie among them. When p was first computed, only the number of excluded keys was known, from the
-// backup's header.
+// reached. The cluster skips excluded keys, so they affect that estimate: issuing 100 keys uses 110 positions if 10
+// excluded keys lie among them. The first version of p knew only how many keys are excluded, from the backup's
+// header. By now their positions are known, so passExclusions computes p again.
 func (d *draft) passExclusions(p *plan) {
 	if p.exclusions != nil || len(d.excluded) == 0 || !p.now.uses(cmdset.PassedKeys) {
 		return
@@ -166,11 +168,11 @@ func (e *edit) recountExclusions(tiers []*plannedSpace) {
 // countClaimed counts the keys that are both excluded (barred from being issued) and in use as aliases (keys that
 // users chose for their links). For example, the cluster may have excluded a key that is an alias in the backup.
 //
-// countClaimed looks only at the keys that have not been generated yet, from row.HighWaterMark on. The parameter
-// excluded is the number of excluded keys in that range.
+// row describes the keys of one length. countClaimed looks only at its positions (key numbers) from row.HighWaterMark
+// on, which the cluster has not reached yet. The parameter excluded is the number of excluded keys in that range.
 //
-// Clients' writes wait during the count, so countClaimed scans whichever of the tables excluded_keys and used_keys
-// has fewer rows in the range.
+// Clients' writes wait during the count, so it must be quick. countClaimed scans either excluded_keys or used_keys,
+// whichever has fewer rows in the range, and looks up each key in the other table.
 func (e *edit) countClaimed(id tierID, row *pb.Keyspace, excluded uint64) (n uint64) {
 	count := func(t store.Table, key []byte) bool {
 		if _, ok := e.rows.Get(t, key); ok {

@@ -7,10 +7,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A caller may have taken a key and printed it, without creating its link yet. A restore marks that key as burned
-// in used_keys, so that the key is never issued again. That alone would also prevent the caller from creating the
-// link. So the restore copies the row that records the key's issue (the lease) to the table held_keys, which
-// permits the key's first link.
+// This file lets callers keep using keys that they took before a restore. For example, a caller has taken a key and
+// printed it, but has not created its link yet. The restore marks that key as burned in used_keys, so that the key is
+// never issued again. But the mark would also prevent the caller from creating the link.
+//
+// So the restore keeps the lease, the row of used_keys that shows that a leader reserved the key for issuing. It
+// copies that row to the table held_keys. A key in held_keys may still get its first link.
 
 // keepsLeases reports whether the current links and tombstones show which keys have had a link.
 func (p *plan) keepsLeases() bool {

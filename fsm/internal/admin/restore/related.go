@@ -16,10 +16,12 @@ import (
 // example, cluster A is lost, and a new cluster B restores one of A's backups. All other backups of A are
 // then related to B.
 //
-// With the same secret, the same position (key number) stands for the same key. So a restore can merge the used
-// keys of a related backup with the cluster's own. The other cluster may have issued keys that this cluster's log
-// does not show. So the restore takes the same precautions as if this cluster had lost log entries, and its own
-// backup were newer than its log.
+// With the same secret, the same position (key number) stands for the same key. So a restore can merge the used keys
+// of a related backup with the cluster's own.
+//
+// However, A may have issued keys that B's log does not show. The same risk exists when a cluster has lost log
+// entries and restores one of its own backups that is newer than its log. So the restore takes the same precautions
+// in both cases.
 
 // mustMerge reports whether a backup with these key spaces is related, and adopting it would
 // forget something.
@@ -67,9 +69,11 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 // example, this cluster has only keys of 6 characters, and the backup also has keys of 7. row is then the backup's
 // row for length 7, and previous is the row that the restore has planned for length 6.
 //
-// continueTier updates row as if the key space had grown in this cluster, so row gets the settings of previous. An
-// earlier recovery, restore or floor may also have had to give up more keys than length 6 had left.
-// previous.NextBurned is that excess, and row skips as many keys at its start.
+// continueTier updates row as if the key space had grown in this cluster:
+//
+//   - row gets the settings of previous.
+//   - row skips its first previous.NextBurned keys. That number is a debt from an earlier recovery, restore or floor,
+//     which had to give up more keys than length 6 had left.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -123,10 +127,10 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 // case they were issued without a record. It begins at the HighWaterMark of the returned row, which is normally the
 // parameter row itself.
 //
-// For a related backup (one with the same first key space, see the top of this file), the result is the backup's row.
-// This cluster's log records all of its own keys, so the margin only has to cover the keys that the other cluster
-// issued after the backup. So if an admin restores several related backups, their margins overlap instead of adding
-// up.
+// The exception is a related backup, which comes from another cluster with the same first key space (see the top of
+// this file). This cluster's log records all keys that this cluster issued, so the margin only has to cover what the
+// other cluster issued after the backup. marginBase therefore returns the backup's row. As a result, if an admin
+// restores several related backups, their margins overlap instead of adding up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row

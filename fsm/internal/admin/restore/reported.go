@@ -10,15 +10,16 @@ import (
 )
 
 // After a split brain, the losing cluster reports the keys that it may have issued, and the winning cluster burns
-// them (marks them as used). A restore keeps these reports, both the cluster's and the backup's, and the keys that
-// either has burned stay burned.
+// them (marks them as used). Both the cluster and a backup can hold such reports. A restore keeps the reports of
+// both, and a key that either has burned stays burned.
 //
-// The reports themselves must be kept, because some reported keys are not burned yet. For example:
+// Keeping just the burned keys would not be enough, because some reported keys are still waiting to be burned. For
+// example:
 //
 //   - The report is about a key space that the cluster lacks, but that the backup may have.
-//   - The report is about a new tier (a key space's keys of one length). A new tier first searches the links for
-//     keys that users have chosen, and burns reported keys only afterwards. If a restore interrupts that search,
-//     the tier starts it again.
+//   - The report is about a new tier (a key space's keys of one length). A new tier first searches the links for keys
+//     that users have chosen, and burns the reported keys after that search. If a restore interrupts the search, the
+//     tier starts over, and still needs the report.
 
 // finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {

@@ -30,9 +30,9 @@ import (
 // split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
-// maySpare reports whether the restore may leave skipped keys free, instead of marking them as used. Each new
-// leader skips some keys, and normally the log proves that nobody received them. own and backed are the cluster's
-// and the backup's row for one key space and key length.
+// maySpare reports whether the restore may leave skipped keys free, instead of marking them as used. Each new leader
+// skips some keys before it starts to issue keys, and normally the log proves that nobody received the skipped keys.
+// own is the cluster's row for one key space and key length, and backed is the backup's row for the same.
 //
 // The log proves nothing if keys may also have been issued in lost entries or by another cluster. So maySpare returns
 // false at any sign of that, for example if the backup is newer than the log, or if the admin has asked to give up

@@ -49,10 +49,10 @@ type Scan func(from []byte, visit func(key, row []byte) bool) error
 // Count returns the number of existing links.
 type Count func() (uint64, error)
 
-// ReadAhead fills the cache with links that nobody has asked for yet. Call it whenever an existing link was not
-// found in the cache. After every few such misses, it loads the next links in key order. So the cache soon holds
-// all links, and even the first visit to a link is a hit. That helps with links that are visited only once, such as
-// those of a mailing. A node without visitors has no misses, and loads nothing.
+// ReadAhead fills the cache with links that nobody has asked for yet. Call it after each cache miss for an existing
+// link. Every few calls, ReadAhead loads another batch of links, and so works through all links in key order. Soon
+// even the first visit to a link is a hit. That helps with links that are visited only once, such as the links in a
+// mass email. A node without visitors has no misses, and so loads nothing.
 //
 // ReadAhead loads links only if all links fit into the cache. Otherwise too few of the loaded links would be
 // visited to justify the scan.

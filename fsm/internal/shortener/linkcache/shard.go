@@ -110,9 +110,9 @@ func (r *rows) fits(size int) bool {
 // makeRoom finds space for new cache entries, and points r.head at the chunk that has the space. Normally, it
 // allocates a new chunk. If the shard is at its size limit, it evicts entries from an existing chunk instead.
 //
-// If less than half of the allocated space holds live entries, makeRoom just compacts an existing chunk, and
-// evicts nothing. Without this rule, a single link that changes all the time would fill the cache with its
-// outdated copies.
+// An outdated entry takes up space until its chunk is compacted. So if less than half of the allocated space holds
+// live entries, makeRoom just compacts an existing chunk, and evicts nothing. Without this rule, a single link that
+// changes all the time would fill the cache with its outdated copies.
 func (r *rows) makeRoom(limit int64) {
 	sparse := r.used < int64(len(r.chunks))*chunkSize/2
 	switch {

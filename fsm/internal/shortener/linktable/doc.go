@@ -7,13 +7,15 @@
 //
 // # A used visit stays used
 //
-// Link.Visits counts the visits toward the link's visit limit. From command set 21 on, that count never falls, with
-// one exception: if a link has no limit and an edit adds one, the count starts at 0. These changes keep the count:
+// Link.Visits counts the visits toward the link's visit limit. From command set 21 on (a version of the log's
+// commands), that count never falls, with one exception: if a link has no limit and an edit adds one, the count
+// starts at 0. In particular, the count survives these changes:
 //
-//   - Removing the link's limit, or deleting the link. The tombstone then has the count.
-//   - An update that undoes an earlier edit (UpdateLink.allow_expired), even if it brings back a removed limit.
-//   - Restoring a deleted link. The link gets the higher of the tombstone's count and the command's.
-//   - Restoring a backup. Each link gets the higher of the cluster's count and the backup's (package restore).
+//   - Removing the link's limit.
+//   - Deleting the link. The tombstone keeps the count.
+//   - Undoing an earlier edit (an update with UpdateLink.allow_expired), even if that brings back a removed limit.
+//   - Restoring a deleted link. The link gets the tombstone's count or the count in the command, whichever is higher.
+//   - Restoring a backup. Each link gets the cluster's count or the backup's, whichever is higher (package restore).
 //
 // For example, a one-time link is backed up, visited and deleted. No matter how the link is restored, it stays used
 // up. Only the loss of log entries in a disaster can make the cluster forget a visit.

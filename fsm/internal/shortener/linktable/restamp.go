@@ -71,10 +71,12 @@ func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 // restamped repairs a link that was written while the clock was ahead. It returns a copy in which CreatedAt
 // and UpdatedAt are no later than now, or nil if neither needs a change.
 //
-// If the client gave the expiry as a TTL, the expiry was computed from the wrong clock, so it moves back too. An
-// expiry that was given as a date stays the same. The row does not record which of the two was given, but the
-// milliseconds show it, because clients give TTLs and dates in whole seconds. For example, if a link was created
-// at 10:00:00.123, an expiry at 11:00:00.123 came from a TTL, and an expiry at 11:00:00.000 from a date.
+// If the client gave the expiry as a TTL, the expiry was computed from the wrong clock, so restamped moves it back
+// too. An expiry that was given as a date stays the same.
+//
+// The row does not record which form the client used, so restamped infers it from the milliseconds. Clients give TTLs
+// and dates in whole seconds. So if a link was created at 10:00:00.123, an expiry at 11:00:00.123 came from a TTL,
+// and an expiry at 11:00:00.000 from a date.
 func restamped(link *pb.Link, now int64) *pb.Link {
 	if link.DeletedAt != 0 || link.CreatedAt <= now && link.UpdatedAt <= now {
 		return nil

@@ -15,10 +15,10 @@ const (
 	maxHead = 1024
 	// rowDays is the number of days in a row of an archive. The first one is a multiple of it.
 	rowDays = 16
-	// maxRows is the most archive rows that one timeline can have; beyond that, the oldest rows are deleted. Each
-	// row holds 16 days, so the 400 days that kgs keeps span up to 26 rows. The other four rows leave room for days
-	// that a wrong clock has put in the future. Rows are deleted by count and not by age, because a wrong clock
-	// could make all of them look old.
+	// maxRows is the most archive rows that one timeline can have; beyond that, the oldest rows are deleted. kgs
+	// keeps 400 days, and each row holds 16 days, so a timeline needs up to 26 rows. The remaining four are for
+	// visits that a wrong clock has dated in the future. Rows are deleted by count and not by age, because a wrong
+	// clock could make all of them look old.
 	maxRows = 30
 )
 
@@ -115,10 +115,10 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 // firstToKeep returns the first day that stays in a Head (the recent part of a timeline) that has grown too large.
 // Earlier days move to the archive. Normally, the result is today.
 //
-// A wrong clock may have recorded visits on future days. The Head can only be cut at one day, so archiving a future
-// day would archive today as well. Every new visit would then have to rewrite a large row of the archive. To avoid
-// that, up to four future days stay in the Head. If there are more, firstToKeep accepts the cost and returns the
-// latest day, so that only this day stays.
+// A wrong clock may have recorded visits on future days. The Head is cut at a single day, and all earlier days are
+// archived. So archiving a future day would archive today as well, and every new visit would have to rewrite a large
+// row of the archive. To avoid that, firstToKeep still returns today if there are up to four future days. If there
+// are more, it accepts the cost: it returns the latest future day, so that only this day stays in the Head.
 func firstToKeep(recent Timeline, today uint32) uint32 {
 	const mostAhead = 4
 	var ahead []uint32

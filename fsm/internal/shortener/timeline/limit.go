@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// Room limits the size of a table that has a count for each name, such as a day's visits for each referrer. Names
-// is the most names that the table keeps. Leading is how many of the highest counts are protected: Trim never
-// lowers them.
+// Room limits the size of a table that has a count for each name, such as a day's visits for each referrer. Names is
+// the most names that the table keeps. Leading is how many of the highest counts are protected: Trim never lowers
+// them.
 //
 // If there are too many names, Trim subtracts the same amount from all unprotected counts, just enough to bring the
-// surplus names to 0. For example, with Names 3 and Leading 1, the counts 9, 5, 4, 2 become 9, 3, 2, 0. So frequent
-// names displace rare names, no matter which came first (Misra and Gries, 1982; for sums of counts: Agarwal et al.,
-// Mergeable Summaries, 2012).
+// surplus names to 0. For example, take Names 3, Leading 1, and the counts 9, 5, 4, 2. The 9 is protected, and Trim
+// subtracts 2 from the others, which gives 9, 3, 2, 0. So frequent names displace rare names, no matter which came
+// first (Misra and Gries, 1982; for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
 //
-// A count is exact if it was protected at every trim. No name loses more than 1/(Names-Leading+1) of all visits.
+// A count is exact if it was protected at every trim. Any other count can be too low, by at most the total of all
+// visits divided by Names-Leading+1.
 type Room struct{ Names, Leading int }
 
 // Trim lowers counts until at most r.Names are above 0. Of equal counts, the earlier one leads.

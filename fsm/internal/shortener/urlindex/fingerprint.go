@@ -26,9 +26,10 @@ const urlHashSize = 8 // bytes
 // link's key. The fingerprint lets Find skip links that have the same URL but different settings. It consists of
 // two hashes: one of the fields that isEquivalent requires to be equal, and one of the tags.
 //
-// Command set 2 wrote rows without a fingerprint (see urlKey). Such a row is upgraded when a command looks for its
-// URL. The first bit after the URL's hash tells the two forms apart: it is set in a fingerprint, but never in a
-// link's key, which is ASCII.
+// In command set 2 (an early version of the log's commands), rows had no fingerprint; see urlKey. Such a row gets its
+// fingerprint when a command searches for the row's URL. So the index can hold both forms, and the first bit after
+// the URL's hash tells them apart. In a new row, that bit belongs to the fingerprint, and is set. In an old row, it
+// belongs to the link's key, which is ASCII, so the bit is clear.
 func fingerprintKey(link *pb.Link, key string) []byte {
 	kind := uint64(status(link)) << 2
 	if link.ForwardQuery {

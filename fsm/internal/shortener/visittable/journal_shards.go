@@ -15,12 +15,13 @@ import (
 // A fold is much faster if its links are neighbors in the store. So normally, the link's domain and the first
 // two bytes of its key select the shard (neighborShard): "abX1" and "abY2" share a shard.
 //
-// But many keys may have the same prefix, such as "go-1", "go-2" and so on, and would crowd one shard. Readers
-// would be slow to search that shard, and a fold would reach its size limit before it had merged all visits of a
-// link. So if one shard would get more than about 4/256 of a batch of visits, that shard's links are spread over
-// all shards by a hash of their whole key instead (hashedShard).
+// But many keys may have the same prefix, such as "go-1", "go-2" and so on, and would crowd one shard. That shard
+// would be slow to search. A fold, which handles a limited amount at a time, would also stop before it had collected
+// all visits of a link. So there is a fallback for a shard that would get more than about 4/256 of a batch of visits,
+// four times its fair share. That shard's links are spread over all shards, by a hash of their whole key
+// (hashedShard).
 //
-// Before cmdset.NeighborShards, every link went to its hashedShard.
+// In clusters that do not use the command set cmdset.NeighborShards yet, every link goes to its hashedShard.
 
 const (
 	shards = 256

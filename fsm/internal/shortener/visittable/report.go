@@ -33,9 +33,10 @@ type Range struct {
 
 // Report has the visits in a Range, split into periods.
 //
-// Visits from before command set 11 have no exact time: kgs recorded only their day or hour (in UTC), and counted
-// bots only as an all-time total. Such a day or hour may straddle two periods of the report. All its visits then
-// count in the period that contains at least half of it. If no period does, the report leaves these visits out.
+// Visits from before command set 11 (a version of the log's commands) have no exact time: kgs recorded only their day
+// or hour, in UTC. Such a day or hour may straddle two periods of the report. All its visits then count in the period
+// that contains at least half of the day or hour. If no period does, the report leaves these visits out. For bots
+// among these old visits, kgs recorded only an all-time total.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count

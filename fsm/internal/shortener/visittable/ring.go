@@ -10,13 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file maintains the sums of visits (by tag and by domain) for command sets before 9, which have no journal of
-// visits. In these command sets, each log entry with visits changes several sums. To avoid rewriting each sum's
-// row, the entry writes all its changes as one row of a ring buffer in visit_sums.
+// This file maintains the sums of visits (by tag and by domain) in command sets before 9, which are early versions of
+// the log's commands. There, each log entry with visits changes several sums, and rewriting each sum's row would be
+// costly. So the entry writes all its changes as one row of a ring buffer in visit_sums.
 //
-// A change must reach the sum's own row before the ring overwrites it. So the oldest pending change of each sum is
-// marked (firstChange). When the ring is about to overwrite a marked change, all pending changes of that sum are
-// added to the sum's row at once. This is called settling the sum.
+// A change is pending until it has been added to the sum's own row, which must happen before the ring overwrites the
+// change. So the ring marks the oldest pending change of each sum (firstChange). When the ring is about to overwrite
+// a marked change, the sum is settled: all its pending changes are added to its row at once.
 
 const (
 	ringRows = 128

@@ -9,12 +9,12 @@ import (
 // SourcesKey is the key of the pb.VisitSources in the table meta. A restore keeps that row.
 var SourcesKey = []byte("visit sources")
 
-// Each process that counts visits is a source, and numbers the batches of visits that it sends. To recognize
-// a retried batch, the journal remembers the latest batch number of each source.
+// maxSources is how many sources the journal of visits remembers. A source is a process that counts visits, and sends
+// them in numbered batches. The journal stores the latest batch number of each source, so that it can recognize a
+// retried batch.
 //
-// maxSources is how many of the most recently active sources the journal remembers. Sources do not expire
-// with time. So a process can safely retry a batch after any delay, unless maxSources other processes have
-// recorded visits meanwhile.
+// The journal remembers the most recently active sources, however long ago they were active. So a process can safely
+// retry a batch after any delay, unless maxSources other processes have recorded visits meanwhile.
 const maxSources = 256
 
 // Has reports whether a batch has been accepted before.

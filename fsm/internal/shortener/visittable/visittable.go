@@ -123,8 +123,9 @@ func (l *Ledger) expireHours(v *pb.Visits) {
 }
 
 // A tally is the part of a pb.Visits whose counts are exact: the totals, and the counts by day, hour and country.
-// So a tally can be added to a sum, and later subtracted again. A tally can also describe a decrease: its counts
-// are unsigned, but wrap around like two's complement numbers.
+// Because they are exact, a tally can be added to a sum, and later subtracted again. A tally can also describe a
+// decrease. Its counts are unsigned, so a negative count is stored in two's complement, and the addition wraps
+// around.
 //
 // An encoded tally is a sequence of varints. To add encoded tallies, concatenate them: the decoder sums them up.
 

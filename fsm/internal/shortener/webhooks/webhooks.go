@@ -285,13 +285,15 @@ func (t *Table) Work(cmd *pb.Command) int {
 	return 0
 }
 
-// Restamp repairs the webhooks when an admin sets back a clock that was ahead (SetClock). It replaces each
-// timestamp that lies in the future with now. spend limits the work: Restamp calls it before changing a row, and
-// skips the row if it returns false.
+// Restamp repairs the webhooks when an admin sets back a clock that was ahead (SetClock). It replaces each timestamp
+// that lies in the future with now. The callback spend limits the work: Restamp calls it before changing a webhook's
+// row, and skips the row if spend returns false.
 //
-// Restamp does not change the queued events, because a receiver may have seen them. A webhook also collects visits
-// over a period before it sends them, and Restamp leaves that period alone too. If the period lies too far in the
-// future, the leader ends it anyway.
+// Restamp leaves two things unchanged:
+//
+//   - The queued events, because a receiver may have seen them.
+//   - The period over which a webhook is collecting visits before it sends them. If that period lies too far in the
+//     future, the leader ends it anyway.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {

@@ -12,13 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters corrects two numbers in the result of a restore (done) before the command prints them: how many keys are
-// burned (discarded), and how many are left. The API's numbers would mislead the admin. They count the keys that were
-// issued after the backup as burned, and excluded keys as left. So useCounters fetches each key space's current
-// counters, and uses those instead.
+// useCounters corrects the result of a restore (done) before the command prints it. The result says how many keys are
+// burned (discarded) and how many are left, but both numbers would mislead the admin:
 //
-// done has one entry for each key length of a key space, but the counters are totals for the whole key space.
-// useCounters writes the totals into every entry, and the command prints only the key space's last entry.
+//   - "Burned" includes keys that were issued after the backup.
+//   - "Left" includes keys that an admin has excluded from being issued.
+//
+// So useCounters fetches each key space's current counters, and puts those into done.
+//
+// A counter is a total for the whole key space, whereas done has one entry for each key length. So all entries of a
+// key space get the same totals, and the command prints just one of them, the last.
 //
 // JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the restore
 // itself succeeded.
@@ -55,9 +58,9 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 // cost is the number of keys that each key space has burned (discarded because they may have been issued), and the
 // number that it has left.
 //
-// before and after are the node's key counts from before and after the recovery. If they are equal, the estimates stay.
-// Equal counts mean that the recovery has not taken effect yet: its log entry waits behind earlier entries that only a
-// running node can apply.
+// before and after are the node's key counts from before and after the recovery. If they are equal, the recovery has
+// not taken effect yet, so the estimates stay. That happens if earlier log entries, which only a running node can
+// apply, are still waiting in front of the recovery's entry.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

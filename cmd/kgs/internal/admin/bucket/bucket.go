@@ -58,9 +58,8 @@ func regionOf(endpoint url.URL) string {
 	return amazonRegion.FindString(s3utils.GetRegionFromURL(endpoint))
 }
 
-// Dir is the set of objects directly below a prefix. Its methods may be called concurrently.
-// The client library sends each request up to ten times if the service is busy or the
-// connection fails.
+// Dir is a directory in a bucket: the objects directly below one prefix. Its methods may be called concurrently. They
+// retry failed requests as the package comment describes.
 type Dir struct {
 	client         *minio.Client
 	bucket, prefix string

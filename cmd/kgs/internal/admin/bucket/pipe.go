@@ -11,9 +11,10 @@ const minAhead = 32 << 10
 
 // pacedPipe is a buffered pipe from the source of a file, such as a node that streams a backup, to the S3 client.
 //
-// The client uploads the file in parts, and does not read while it sends a part. On a slow connection that takes
-// minutes, and the blocked source would time out. To keep the source moving, the pipe accepts one more byte from the
-// source for each byte that the client sends. The buffer holds at most one part.
+// The client reads one part of the file, uploads that part, and then reads the next. On a slow connection, an upload
+// takes minutes. With a plain pipe, the source would be blocked for all that time, and would time out. So while the
+// client uploads, the pipe keeps accepting data at the same pace: one byte from the source for each byte uploaded.
+// The buffer holds at most one part.
 type pacedPipe struct {
 	mu      sync.Mutex
 	changed sync.Cond

@@ -99,14 +99,14 @@ func (r *run) confirmIfShort() error {
 	return question.Ask("Does the file have all keys in use?", "the file was not accepted")
 }
 
-// confirmNoKeys asks the user to confirm that no keys are in use, and returns an error without that confirmation.
+// confirmNoKeys asks the user to confirm a file that seems to lack the keys in use. It returns an error unless the
+// user confirms.
 //
-// To resume a suspended key space, the user supplies a file of the keys in use, so that kgs does not issue them
-// again. confirmNoKeys is called if that file has no keys, or only keys that are longer than those that the key space
-// currently issues. Such a file is probably wrong:
-//   - If the file has no keys at all, the export that wrote it may have failed.
-//   - If the file has only longer keys, it may hold the wrong column. For example, a timestamp can pass for a long
-//     numeric key.
+// A suspended key space issues no keys. To resume it, the user supplies a file of the keys in use, so that kgs does
+// not issue them again. The file is probably wrong in two cases, and confirmNoKeys is called in both:
+//   - The file has no keys at all. The export that wrote it may have failed.
+//   - All keys in the file are longer than the keys that the key space currently issues. The file may hold the wrong
+//     column: for example, a timestamp can pass for a long numeric key.
 func (r *run) confirmNoKeys() error {
 	missing := "key"
 	if r.source.Longer() > 0 {

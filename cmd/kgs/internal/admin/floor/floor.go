@@ -61,13 +61,13 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 	}
 }
 
-// shareBelow estimates what fraction of its remaining keys the key space k would lose if an admin set a floor at
-// position. A key space numbers its keys in one sequence through all key lengths, shortest keys first. A floor
-// discards all free keys whose numbers are below the floor.
+// shareBelow estimates what fraction of its free keys the key space k would lose if an admin set a floor at position.
+// A position is the number of a key, counted through all key lengths, shortest keys first. Setting a floor discards
+// all free keys below that position. For example, if 1,000 keys are free and 250 of them lie below position, the
+// result is 0.25.
 //
-// For example, if 1,000 numbers are still free and 250 of them lie below position, the result is 0.25. Some free
-// numbers will never be issued, because an admin excluded the key or a user chose it as a link's name. Such keys are
-// spread evenly, so they do not change the fraction.
+// Some of the keys that count as free here will never be issued, because an admin excluded the key or a user chose it
+// as a link's name. Such keys are spread evenly over the positions, so they do not change the fraction.
 func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k client.Keyspace, position uint64) (float64, error) {
 	var below, free, start, leasedTo uint64
 	inTier := map[int]uint64{} // where the position is in each tier

@@ -1,19 +1,22 @@
 // Package autotls gets TLS certificates from an ACME certificate authority (CA) such as Let's Encrypt, renews
 // them, and serves them.
 //
-// All durable data is in the replicated state. Each node that has ACME settings stores those settings in the
-// state, so all nodes agree on the CA and on the host names. When a certificate is missing or due for
-// renewal, one node takes a cluster-wide lock, and orders one certificate at a time. That node stores each
-// challenge in the state before the CA asks for it, so any node can answer the CA. A TLS handshake reads only
-// the node's own copy of the state.
+// The certificates and all other durable data are in the cluster's replicated state. A node that has ACME settings
+// stores them there too, so all nodes agree on the CA and on the host names.
+//
+// When a certificate is missing or due for renewal, one node takes a cluster-wide lock, and orders one certificate at
+// a time. To verify a host name, the CA requests a challenge from that host, and may reach any node. So the ordering
+// node first stores the challenge in the state, where the other nodes can read it. A TLS handshake reads only the
+// node's own copy of the state.
 //
 // The library certmagic talks to the CA, and keeps its accounts and challenges in the state. We do not let
 // certmagic manage the certificates, for two reasons: it would write a private key and its certificate
 // separately, and it would keep its backoff in the memory of one node.
 //
-// Each host name has its own backoff after a failure, so a failing name delays no other name. A node first orders
-// renewals and the certificate for the host of the base URL. It sends at most 10 orders in 10 seconds. If the
-// ordering node dies, another node takes over after 10 seconds.
+// After a failed order, the node waits before it tries that host name again. The wait applies to that name alone, and
+// delays no other name. Renewals and the certificate for the host of the base URL are ordered before other
+// certificates. A node sends at most 10 orders in 10 seconds. If the ordering node dies, another node takes over
+// after 10 seconds.
 package autotls
 
 import (

@@ -12,16 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// keptID returns the id of the row that makes the cluster keep the certificate of host, a former host of the base URL.
-// The certificate is still needed, because short links with that host may have been printed.
+// keptID returns the id of a fake node, whose purpose is to keep the certificate of host. The base URL used to have
+// that host, and short links with it may have been printed. So the certificate is still needed.
 //
-// The row is stored among the nodes' ACME settings, as if it belonged to a node named "~" + host. No real node can have
-// that name. Older releases know nothing of former hosts, but they see a node that uses the host, and so keep the
-// certificate too.
+// The cluster stores one row of ACME settings for each node. The fake node's row names the former host, and has the
+// id "~" + host, which no real node can have. This also works with older releases: they know nothing of former hosts,
+// but they see a node that uses the host, and so keep the certificate.
 //
-// This fake node must not change which CA an older release uses. Such a release picks the CA that the most rows name,
-// and breaks a tie by sort order. So the row names its own id as its CA (Directory). No other row names that CA, and
-// "~" sorts last, so it loses every tie.
+// The fake row must not change which CA an older release uses. Such a release picks the CA that the most rows name.
+// In a tie, it picks the CA that sorts first. So the fake row has "~" + host as its CA (Directory) too. No other row
+// names that CA, and "~" sorts last, so it loses every tie.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {

@@ -143,11 +143,13 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	return cli.MultilineError(text + "\n  (complete log: " + s.nodes[i].logPath() + ")")
 }
 
-// supervise restarts node i whenever its process exits, until ctx ends. It sends one value to started: nil when
-// the node first becomes ready or turns out to have been removed, or an error if the node cannot start.
+// supervise restarts node i whenever its process exits, until ctx ends. It sends one value to started:
 //
-// If a node has never been ready, and exits by itself or exceeds readyTimeout, supervise assumes that the node is
-// misconfigured, and gives up. If somebody killed the node instead, supervise restarts it.
+//   - nil, once the node is ready for the first time, or turns out to have been removed from the cluster;
+//   - an error, if the node cannot start.
+//
+// Until the node has been ready once, supervise treats a failure as a sign of wrong settings. So it gives up if the
+// node exits by itself, or is not ready within readyTimeout. But it restarts a node that somebody killed.
 func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error) {
 	id, serving := s.nodes[i].id, false
 	var once sync.Once

@@ -53,11 +53,13 @@ func toMiB(bytes uint64) int { return int(min(bytes>>20, math.MaxInt32)) }
 
 // share returns how much memory a node may use, given the machine's memory and the limit of the node's cgroup. Pass 0
 // for a value that is unknown.
-//   - Under a cgroup limit, the node gets three quarters of the limit, which leaves room for the program's code and the
-//     page cache. But a very high limit is usually shared by many programs. So the node gets no more than half of the
-//     machine's memory, or usualBudget (256 MiB) if that is larger.
-//   - Without a limit, the node gets a quarter of the machine's memory. If that is less than usualBudget, the node gets
-//     usualBudget, but no more than three quarters of the machine's memory.
+//
+// Under a cgroup limit, the node gets three quarters of the limit, which leaves room for the program's code and the
+// page cache. But a very high limit is usually shared by many programs. So the result is capped at half of the
+// machine's memory, or at usualBudget (256 MiB) if that is larger.
+//
+// Without a limit, the node gets a quarter of the machine's memory. On a small machine it gets more: usualBudget, or
+// three quarters of the memory if that is less. For example, the node gets 1 GiB of 4 GiB, and 256 MiB of 512 MiB.
 func share(machine, limit int) Budget {
 	switch {
 	case limit > 0 && (limit < machine || machine == 0):

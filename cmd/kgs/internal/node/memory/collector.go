@@ -15,8 +15,9 @@ import (
 // data.
 //
 // For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node
-// lowers GOGC until at most 256 MiB of garbage (the constant room) builds up between two collections. GOGC never
-// falls below 25, so more garbage builds up above 1 GiB of live data.
+// lowers GOGC, to keep the garbage between two collections within 256 MiB (the constant room). GOGC never falls below
+// 25, which allows garbage of a quarter of the live data. So with more than 1 GiB of live data, the garbage exceeds
+// 256 MiB.
 const (
 	maxPercent = 800
 	minPercent = 25

@@ -17,17 +17,20 @@ type Plan struct {
 	Links  int // the link cache
 }
 
-// Divide splits a node's memory budget between the store's block cache and the link cache. The parameter blocks is 0 by
-// default. Any other value is used as the size of the block cache, even if the plan's Total then exceeds the budget.
+// Divide splits a node's memory budget between two caches: the link cache, which makes redirects fast, and the
+// store's block cache, which is needed to store their visits. If blocks is 0, Divide chooses both sizes.
 //
-// Divide first sets MinBudget aside for everything but the caches. The caches get three quarters of the remainder, and
-// the last quarter is room for garbage. Each cache normally gets half: the link cache makes redirects fast, and the
-// block cache is needed to store their visits. For example, in MiB:
+// It first sets MinBudget (128 MiB) aside for everything but the caches. The caches get three quarters of the
+// remainder, and the last quarter is room for garbage. Normally the two caches get equal shares. If that leaves the
+// block cache below usualBlocks (64 MiB), the block cache grows toward that size, up to two thirds of the two caches'
+// total. For example, in MiB:
 //
 //	budget  block cache  link cache
-//	192     32           16
-//	768     240          240
 //	3,072   1,104        1,104
+//	768     240          240
+//	192     32           16
+//
+// If blocks is not 0, the block cache gets that size. The plan's Total may then exceed the budget.
 func Divide(budget, blocks int) Plan {
 	caches := max((budget-MinBudget)*3/4, minCaches)
 	if blocks == 0 {

@@ -12,11 +12,12 @@ import (
 // This file decides which callers need a token.
 //
 // With --auth local, callers on this machine are admins without a token. Only "strangers" need a token: callers on
-// other machines, or behind a proxy. That is unsafe if a proxy on this machine adds no forwarding header, because the
-// proxy's callers then look local, and become admins.
+// other machines, and callers behind a proxy. The node recognizes a proxy by its forwarding header. So if a proxy on
+// this machine adds no such header, the proxy's callers look local, and become admins.
 //
-// So the node refuses to start with --auth local if other flags, such as --base-url, show that strangers can reach it.
-// It does start if its stored state requires a token from every caller, because nobody is then an admin without one.
+// To prevent that, the node refuses to start with --auth local if other flags, such as --base-url, show that
+// strangers can reach it. The exception is a node whose stored state already requires a token from every caller. That
+// node starts, because nobody can be an admin there without a token.
 
 // access returns the value of --auth that applies. It is "" for the default, which requires tokens like "on", but
 // does not make the cluster record that.

@@ -23,9 +23,9 @@ import (
 // This file reads the environment variables that OpenTelemetry specifies for an OTLP exporter. As the
 // specification requires, an empty variable counts as unset, and an invalid value is ignored with a warning.
 //
-// The OpenTelemetry library can read these variables itself, but we do not rely on that. 'kgs config print' could
-// not show the library's warnings. And if the library cannot load a certificate, it continues without the
-// certificate.
+// The OpenTelemetry library can read these variables itself, but we do not rely on that, for two reasons. First, 'kgs
+// config print' could not show the library's warnings. Second, if the library cannot load a certificate, it just
+// continues without the certificate.
 
 const (
 	tracesPrefix   = "OTEL_EXPORTER_OTLP_TRACES_"

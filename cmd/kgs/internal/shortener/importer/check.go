@@ -89,8 +89,9 @@ func (im *importer) checkEach(ctx context.Context, rows []linkfile.Row, answers 
 	checks.Wait()
 }
 
-// keyToFetch returns the key of the link that the importer must fetch to learn the outcome of a row, or "" if the
-// cluster's answer already tells the outcome. want is the link that the row asked for, and a is the answer.
+// keyToFetch decides whether the importer must fetch a link to learn what became of an imported row. It returns the
+// key of that link, or "" if no fetch is needed. want is the link that the row asked for, and a is the cluster's
+// answer to the row.
 //
 // For example, if an earlier import created the row's link, the node repeats its stored answer from that import. That
 // answer may not say whether somebody has changed or deleted the link since, so the importer must fetch the link.

@@ -76,16 +76,20 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	return rowResult{err: taken.Err}
 }
 
-// hasShrunkLimit reports whether an earlier import lowered the visit limit of link on purpose, so that the limit in the
-// file's row (want) must not overwrite it.
+// hasShrunkLimit reports whether an earlier import lowered the visit limit of link on purpose. If so, the higher
+// limit in the file's row (want) must not overwrite the link's limit.
 //
-// An import that does not keep visit counts subtracts the used visits from the limit. For example, a row with a limit
-// of 10 and 9 visits becomes a link with a limit of 1 and no visits. If a second import set the limit to 10, the link
-// would allow 9 visits too many.
+// hasShrunkLimit has to tell two cases apart. In both, the link's limit equals the row's limit minus the row's
+// visits:
 //
-// However, the user may really want the higher limit: a link with a limit of 10 and 3 visits is exported, and the user
-// changes the 10 to 13. In both cases, the link's limit equals the row's limit minus the row's visits. hasShrunkLimit
-// uses the link's visit count and creation time to tell the cases apart, and returns an error if it cannot.
+//   - An earlier import did not keep visit counts, and subtracted the used visits from the limit instead. For
+//     example, a row with a limit of 10 and 9 visits became a link with a limit of 1. Setting the limit to 10 now
+//     would allow 9 visits too many, so the result is true.
+//   - The user wants a higher limit. For example, the user exported a link with a limit of 10 and 3 visits, and
+//     changed the 10 to 13. The result is false.
+//
+// hasShrunkLimit decides by comparing the visit count and creation time of the link with the row's. If these do not
+// settle the question, it returns an error.
 func hasShrunkLimit(link client.Link, want client.NewLink) (bool, error) {
 	used, created := want.History.Visits, want.History.CreatedAt
 	if want.History.Restore || used == 0 || used >= want.MaxVisits || link.MaxVisits != want.MaxVisits-used {
@@ -141,12 +145,13 @@ func (im *importer) refuseNew(ctx context.Context, b *batch, indexes []int) (res
 // hasOtherPassword reports whether an imported row (want) may have a different password than the existing,
 // password-protected link.
 //
-// If the row has a password hash, the importer cannot compare it with the stored hash, which only the nodes know. But a
-// dry run of a creation reports whether an identical link exists. So hasOtherPassword sends a dry run for a copy of the
-// existing link with the row's hash. If the link is not identical, the hashes differ.
+// If the row has a password hash, the importer cannot compare hashes itself, because only the nodes know the stored
+// hash. Instead, it uses a dry run of creating a link, which reports whether an identical link exists.
+// hasOtherPassword copies the existing link, puts the row's hash into the copy, and sends the copy as a dry run. If
+// the node finds no identical link, the hashes differ.
 //
-// If the row has a plain password, no comparison is possible. The password then counts as different if the import
-// overwrites links.
+// If the row has a plain password, no comparison is possible. The result is then true if the import was told to
+// overwrite existing links.
 func (im *importer) hasOtherPassword(ctx context.Context, link client.Link, want client.NewLink) (isOther bool, err error) {
 	if want.PasswordHash == "" {
 		return want.Password != "" && im.overwrite, nil

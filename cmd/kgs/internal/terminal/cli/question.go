@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
-// Question asks the user to confirm a step that cannot be undone. Check IsDue before looking up what the step
-// would destroy, so that a script, which is never asked, does not pay for that request:
+// Question asks the user to confirm a step that cannot be undone. A command often needs an extra request to tell the
+// user what the step would destroy. Scripts are never asked, so make that request only if IsDue returns true:
 //
 //	if question.IsDue() {
 //		fmt.Fprintf(s.Stderr, "The link has %d visits.\n", visits)

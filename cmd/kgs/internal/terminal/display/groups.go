@@ -5,9 +5,11 @@ import (
 	"strings"
 )
 
-// Grouped splits a voucher code into groups of size characters, such as G-7K2M-9QX4. size must be positive. Pass the
-// prefix and the alphabet of the code's key space. The cluster accepts the grouped form in place of the code. The web
-// UI has the same rules in code-groups.js.
+// Grouped formats a voucher code for reading, in groups of size characters. For example, with the prefix "G-" and
+// size 4, G-7K2M9QX4 becomes G-7K2M-9QX4. The cluster accepts the grouped form in place of the code.
+//
+// prefix and alphabet are those of the code's key space, and size must be positive. The web UI has the same rules in
+// code-groups.js.
 func Grouped(code, prefix, alphabet string, size int) string {
 	// If codes can contain a dash, one more dash could spell another code.
 	separator := "-"

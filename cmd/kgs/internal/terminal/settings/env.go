@@ -56,9 +56,9 @@ func (m Misspelling) String() string {
 // LosesSetting reports whether a misspelled environment variable has probably cost the user a setting, as with
 // KGS_BACKUPDIR for KGS_BACKUP_DIR. All of these must hold:
 //
-//   - The name is almost certainly a typo. That rules out names that resemble a short setting, and names that are
-//     over two characters shorter than the setting, because a script may use KGS_BIN or KGS_BACKUP for its own
-//     purposes.
+//   - The variable's name is almost certainly a typo, and not a name that a script uses for its own purposes, such as
+//     KGS_BIN or KGS_BACKUP. So the setting's name must be longer than "KGS_GEOIP", and the variable's name may be at
+//     most two characters shorter than the setting's.
 //   - The variable's value differs from the setting's default.
 //   - The setting still has its default value.
 func (m Misspelling) LosesSetting() bool {
