@@ -19,9 +19,9 @@ import (
 // id "~" + host, which no real node can have. This also works with older releases: they know nothing of former hosts,
 // but they see a node that uses the host, and so keep the certificate.
 //
-// The fake row must not change which CA an older release uses. Such a release picks the CA that the most rows name.
-// In a tie, it picks the CA that sorts first. So the fake row has "~" + host as its CA (Directory) too. No other row
-// names that CA, and "~" sorts last, so it loses every tie.
+// The fake row must not change which CA an older release uses. Such a release counts one vote for the CA of each row,
+// in the order of the ids. In a tie, the CA that reached the count first wins. So the fake row has "~" + host as its
+// CA (Directory) too. That CA gets just one vote, and because "~" sorts last, it loses a tie with a real node's CA.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {
