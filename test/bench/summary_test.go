@@ -33,7 +33,7 @@ var summarySections = []struct {
 		{"create-idempotent-nats", "New links, safe to retry", "NATS"},
 		{"create-64", "New links, not safe to retry", "etcd"},
 		{"batch-idempotent-postgres", "1,000 new links per request, safe to retry", "Postgres with standbys"},
-		{"import-export", "Import with codes, tags, visits and dates", "Postgres with standbys"},
+		{"import-export", "Import with keys, tags, visits and dates", "Postgres with standbys"},
 		{"redeem-postgres", "Redeemed vouchers, not safe to retry", "Postgres with standbys"},
 		{"latency-bulk-follower-p50", "Bulk load: a key through a follower, median", "Postgres with standbys"},
 		{"silent", "Pause after the leader goes silent", "etcd"},
