@@ -127,8 +127,16 @@
 //   - The visits rows of make bench-against count redirects per CPU second of all three nodes. Both builds serve them
 //     at the same time, so these rows show smaller differences than the rates of the redirect rows can.
 //   - In the near- rows of make bench-against, a relay puts the nodes up to 2 ms apart, and keys are due at a fixed rate.
+//   - In make bench-large, each node has a memory budget of 2 GiB, and the state consists almost entirely of links.
+//     During a task, one client follows 25 links and creates 25 per second, and the row shows that client's latencies.
+//     While a node joins, other clients also create 5,000 links per second. All nodes share one machine, so the
+//     joining node slows down the others too.
 //   - The last step of make bench-large kills all nodes, deletes their data, and restores the backup into three
 //     uninitialized nodes. As after a real loss, no client runs meanwhile. Both restores count until all lists answer.
+//   - In make bench-aged, each node has a memory budget of 1 GiB. The rates for more nodes are estimates from the CPU
+//     time per visit. They assume one core per node, and ignore the network and TLS; TestAged has the formula. Visits
+//     that are spread evenly over the links gain least from more nodes, because few of these visits share a write.
+//   - make bench-growth ONLY=fill counts the attempts per link as a key space fills up, in kgs and with random keys.
 //   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates FILL links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects.
