@@ -99,7 +99,7 @@
 // filters. Looking up an absent key then takes 1.4 us instead of 8 us.
 //
 // A batch reuses its iterators. Checking that a key is absent and then putting it takes 2.6 us this way, compared
-// with 7.8 us for Pebble's own Get and Set.
+// with 7.8 us for Get and Set on Pebble's indexed batch.
 //
 // A batch must be able to read its own writes, so it keeps them in Pebble's indexed batch, which costs 0.11 us per
 // Put. The alternative, a plain batch with a map beside it, is no faster.

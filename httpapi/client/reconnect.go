@@ -21,7 +21,8 @@ import (
 //     connecting takes over 250 ms, the Client also dials the next IP address. If there is nothing else to try, it
 //     dials the same IP address a second time.
 //
-// The last point does not apply if Config.HTTPClient has its own transport, which then does the dialing.
+// If Config.HTTPClient has its own transport, that transport does the dials and handshakes. Then neither the last point
+// nor the limit on TLS handshakes (dialer.ConnectTLS) applies.
 
 const (
 	// minSilence is how long a node must be silent before its connections are considered dead. A

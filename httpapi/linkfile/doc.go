@@ -93,9 +93,9 @@
 //     kept. The user must then name the domain with --domain.
 //   - A row with a spreadsheet's error, such as #N/A, in a cell that the link needs.
 //   - A row with a number such as 1001.0 as its short code or password.
-//   - A row that asks for the same alias as an earlier row, but for a different link. The earlier row normally wins.
-//     But if its link has expired, and a current link with that alias follows within 10,000 rows, the current link gets
-//     the alias.
+//   - A row that asks for the same alias as an earlier, imported row, but for a different link. The earlier row
+//     normally wins. But if its link has expired, and a current link with that alias follows within 10,000 rows, the
+//     current link gets the alias.
 //
 // # Workbooks
 //
@@ -135,10 +135,10 @@
 //
 //   - In a table, spaces around a password are removed.
 //   - In a column of passwords, the values true, no, 0 and NULL are not passwords. They only say whether the link has a
-//     password.
-//   - A row's password is ignored if its column has_password is empty or false. The exception is a file with a column
-//     password_hash. Such a file may be an export of kgs, to which somebody has added passwords without updating
-//     has_password.
+//     password. But in a JSON object that has only kgs's own members, a word such as no is the password itself.
+//   - A row's password is ignored if its column has_password is empty or false. The exceptions are a file with a column
+//     password_hash, and a JSON object that has only kgs's own members. Either may be an export of kgs, to which
+//     somebody has added passwords without updating has_password.
 //   - A cell of redirect rules that is not JSON is ignored, with a note.
 //
 // # Repeated rows

@@ -18,8 +18,8 @@ import (
 // Whether a new connection gets the same check depends on its kind:
 //
 //   - A raft connection is checked against the log at once. Raft is only safe if each answer comes from the data
-//     directory that this node's own log lists. So a candidate cannot reach a member whose disk id is missing from
-//     the candidate's log. That does no harm: such a log lacks committed entries, so the candidate must not win
+//     directory that this node's own log lists. So a candidate cannot reach a member for which the candidate's log
+//     lists an earlier disk id. That does no harm: such a log lacks committed entries, so the candidate must not win
 //     anyway.
 //   - An RPC connection only has to pass the handshake, which is less strict: a lagging node accepts a disk id that
 //     is not in its log yet. So the node can call its leader while it catches up.

@@ -92,13 +92,13 @@
 //   - The admin can set a general floor, for all key spaces that have no floor of their own. If that floor would use
 //     up all keys of one key space, the restore is refused. kgs does not guess a lower floor for that key space.
 //
-// Both rules also apply to this cluster's own backup if the backup is newer than the log, that is, if it includes the
-// effects of log entries that the cluster has lost (see package lostlog).
+// The second rule applies to any backup. The first also applies to this cluster's own backup if the backup is newer
+// than the log, that is, if it includes the effects of log entries that the cluster has lost (see package lostlog).
 //
-// From command set 20 on, neither kind of backup needs a floor. Instead, the restore counts as a disaster: an event
-// after which callers may hold keys that the log does not show. Any restore with a floor is a disaster too. After a
-// disaster, the restore burns a wide margin, and small key spaces issue no keys until an admin resumes them (package
-// disaster).
+// From command set 20 on, neither such a backup nor another cluster's needs a floor. Instead, the restore counts as a
+// disaster: an event after which callers may hold keys that the log does not show. Any restore with a floor is a
+// disaster too. After a disaster, the restore burns a wide margin, and small key spaces issue no keys until an admin
+// resumes them (package disaster).
 //
 // # Related backups
 //

@@ -11,8 +11,8 @@ import (
 )
 
 // This file maintains the sums of visits (by tag and by domain) in command sets before 9, which are early versions of
-// the log's commands. There, each log entry with visits changes several sums, and rewriting each sum's row would be
-// costly. So the entry writes all its changes as one row of a ring buffer in visit_sums.
+// the log's commands. These have no journal of visits, so each log entry with visits changes several sums. Rewriting
+// each sum's row would be costly. So the entry writes all its changes as one row of a ring buffer in visit_sums.
 //
 // A change is pending until it has been added to the sum's own row, which must happen before the ring overwrites the
 // change. So the ring marks the oldest pending change of each sum (firstChange). When the ring is about to overwrite

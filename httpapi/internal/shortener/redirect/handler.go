@@ -6,7 +6,7 @@
 // link, so an attacker could use any of the routes to guess keys. Therefore all routes share one lookup, which counts
 // each miss against the visitor's address.
 //
-// If a link does not redirect, it has no preview or QR code either. The exception is a link that is paused or not
+// If a link's redirect is refused, so are its preview and its QR code. The exception is a link that is paused or not
 // active yet, which does have a QR code. Previews and QR codes do not count as visits.
 //
 // Before its start time (not_before), a link answers 404, so that its target stays hidden. It answers 410 once it has
