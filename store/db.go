@@ -247,9 +247,10 @@ func (db *DB) retire(s *state) {
 	s.unref()
 }
 
-// removeSlowly removes the directory of a replaced state file by file, with pauses. The pauses leave most of
-// the disk's time to the new state, whose caches are cold. On a file system that discards (trims) freed
-// blocks, removing a large state at once would keep the disk busy for seconds, and reads would have to wait.
+// removeSlowly removes the directory of a state that was replaced. It deletes one file at a time, with pauses. The
+// pauses leave most of the disk's time to the new state, whose caches are cold. On a file system that discards
+// (trims) freed blocks, removing a large state at once would keep the disk busy for seconds, and reads would have to
+// wait.
 func (db *DB) removeSlowly(dir string) error {
 	const pauseFactor = 4
 

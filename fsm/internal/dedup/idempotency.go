@@ -105,14 +105,14 @@ func (f *Filter) encodeResult(cmd *pb.Command, result *pb.Result) []byte {
 	return encoded
 }
 
-// recordKey returns the key under which a command's idempotency record is stored. Normally, that is the client's
-// idempotency key. For a command that changes a voucher code, recordKey appends a hash of the request (its
+// recordKey returns the database key of a command's idempotency record. Normally, that is the idempotency key that
+// the client sent. For a command that changes a voucher code, recordKey appends a hash of the request (its
 // fingerprint).
 //
-// The fingerprint is needed because a successful change of a voucher code stores no record. So a different request
-// can later use the same idempotency key. For example, a redemption with the key K succeeds, and another request then
-// stores a record under K. Without the fingerprint, a retry of the redemption would find that record, and be refused
-// for reusing K.
+// Such a command stores a record only if it is refused. If it succeeds, the table of codes answers its retries, and
+// its idempotency key stays free for a different request. For example, a redemption with the idempotency key K
+// succeeds, and another request then stores a record under K. Without the fingerprint, a retry of the redemption
+// would find that record, and be refused for reusing K.
 func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
 	key := cmd.Idempotency
 	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {

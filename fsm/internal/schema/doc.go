@@ -1,8 +1,8 @@
 // Package schema says how rows are keyed and encoded, for all packages that share a table.
 //
-// The list below has one line for each kind of row. A row's key is the listed parts, joined in that order. A number
-// in parentheses is a size in bytes, a bare number is a byte with that value, and "-" is an empty value. The list
-// uses these terms:
+// The list below has one line for each kind of row. A row's database key is the listed parts, joined in that order.
+// A part named "key" is the key of a link. A number in parentheses is a size in bytes, a bare number is a byte with
+// that value, and "-" is an empty value. The list uses these terms:
 //
 //   - A position is the number of a key in its key space, and a run is a range of positions.
 //   - A tier is the keys of one length in a key space. "id" alone is the id of a tier.
@@ -11,11 +11,16 @@
 //   - A quarantine is the period that a returned key waits before it can be issued again.
 //   - Reported keys are keys that the losing side of a split brain may have issued.
 //   - A timeline counts visits over time. Its head is its most recent part.
-//   - A tally is the visit counts that can be added to a sum, and subtracted from it, exactly.
+//   - A sum adds up the visits of all links in a domain, or of those with one tag.
+//   - A tally holds the visit counts that are exact: the totals, and the counts by day, hour and country.
 //   - The backlog of a sum is the changes that have not been merged into the sum yet.
 //   - The past of a link is its older visit counts, which were moved out of its row in link_visits.
 //   - A ring is a ring buffer, and a slot is one place in it.
 //   - A command set is a numbered version of the log's commands.
+//   - "length" is the length of the tag or owner that follows.
+//   - A fingerprint is a hash of a link's settings.
+//   - A rank is the number by which a list sorts its links, such as their visits.
+//   - "supplied" is 1 if an admin chose the token's text, and 0 if kgs generated it.
 //
 // In the table webhooks, "id" is the id of a webhook instead, and "position" is a place in its queue of events.
 //
@@ -75,7 +80,7 @@
 //	idempotency         idempotency key                                  pb.IdempotencyRecord
 //	idempotency_expiry  time, idempotency key                            -
 //
-// Where a row's key contains the key of a link, it has the link's ID, which also names the domain (see [LinkID]).
-// In link_lists, an index that is kept per domain has the domain and a 0 after the byte "index". Numbers are
-// big-endian, so that rows are ordered by number. Runs are half-open: the end is the first position after the run.
+// The key of a link is stored as the link's ID, which also names the domain (see [LinkID]). In link_lists, an index
+// that is kept per domain has the domain and a 0 after the byte "index". Numbers are big-endian, so that rows are
+// ordered by number. Runs are half-open: the end is the first position after the run.
 package schema

@@ -26,9 +26,11 @@ const (
 // key space has one tier for each key length.
 const ExcludedPrefixSize = 4 + 1
 
-// ExcludedKey returns the key of a row of excluded_keys, the table of keys that must never be issued. A key space
-// has one tier for each key length. id is the id of the key space's first tier. nth says which tier has the
-// excluded key, counted from 0, and pos is the key's position in that tier.
+// ExcludedKey returns the database key for a row of the table excluded_keys. Each row names one excluded key, which
+// kgs must never issue.
+//
+// A key space has one tier for each length of its keys. id is the id of the first tier. nth says which tier has the
+// excluded key, counted from 0, and pos is the excluded key's position in that tier.
 //
 // The row does not use the id of the nth tier, because that tier may not exist yet: an admin can exclude a key of
 // 7 characters while the key space still has only keys of 6.

@@ -33,15 +33,18 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 	return d.plan.DropChecks()
 }
 
-// isOutvoted reports whether this node's state is probably corrupt, because most voters had a different state. A
-// voter whose state differs from the leader's tells the other nodes, and stops. If a running node hears that from
-// most voters, it records the event in its stable store. isOutvoted reads that record.
+// isOutvoted reports whether this node's state is probably corrupt, because most voters had a different state. Such
+// a node was normally the leader.
+//
+// A voter whose state differs from the leader's tells all other nodes, and stops. If the leader's state is the
+// corrupt one, most voters do so. Any node that hears from most voters records the event in its stable store, and
+// isOutvoted reads that record.
 //
 // isOutvoted ignores the record in two cases:
 //
 //   - The log has an entry of a later term, which shows that the cluster has worked since.
-//   - This node's state differs from the leader's too. The node is then one of the voters that stopped, and may
-//     have written the record just before its own stop.
+//   - This node's own state differs from the leader's. The node is then one of the voters that stopped, and may have
+//     heard from the others just before it stopped.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

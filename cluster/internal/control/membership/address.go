@@ -70,8 +70,9 @@ func (m *Manager) checkReplaced(ctx context.Context, r *clusterpb.JoinRequest, a
 }
 
 // checkAddress returns an error if the address in a join request belongs to another member. Raft would reject
-// that address too, but only after the node had been recorded in the table of nodes. The result at is the joining
-// node's current address in raft's configuration, or "" if the node is not a member.
+// that address too, but only after the node had been recorded in the table of nodes. If there is no conflict,
+// checkAddress returns the joining node's current address in raft's configuration, or "" if the node is not a
+// member.
 func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) {
 	servers, err := m.cfg.Peers.Servers(peers.All)
 	if err != nil {

@@ -132,9 +132,11 @@ func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	}
 }
 
-// keysRPC requests the keys for the calls in one RPC. It merges consecutive calls for the same key space into
-// one request, up to maxMerged keys. It answers the calls, with one exception: if the leader permanently
-// refuses a merged request, keysRPC returns those calls unanswered, so that they can be retried separately.
+// keysRPC fetches the keys for several callers' calls in one RPC to the leader. An RPC holds a list of key requests.
+// Consecutive calls for the same key space are merged into one such request, of up to maxMerged keys.
+//
+// keysRPC answers the calls, with one exception. If the leader permanently refuses a merged request, keysRPC returns
+// that request's calls unanswered, so that they can be retried separately.
 func (r *remoteLeader) keysRPC(calls []*keyCall, maxMerged int, wait issuer.WaitMode) (unanswered []*keyCall) {
 	request := &clusterpb.TakeRequest{AtOnce: wait == issuer.NoWait}
 	deadlines := rpcDeadlines{wait: wait}

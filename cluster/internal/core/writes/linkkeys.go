@@ -95,11 +95,13 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 }
 
 // addGeneratedKeys gives a key to each new link at the given indexes. The keys come from the leader's
-// in-memory buffers, one per key space. They are only borrowed: repayLoans later puts back the unused ones.
+// in-memory buffers, one per key space. The keys are only borrowed, because a link may not need its key after all,
+// for example if the state machine refuses the link. repayLoans later puts such keys back.
 //
-// addGeneratedKeys visits the buffers in the order of their names, to avoid a deadlock. Borrowing is like taking a
-// lock, because an empty buffer might not be refilled until its borrowers have finished. Without a fixed order, one
-// call could borrow from buffer A and wait for B, while another borrows from B and waits for A.
+// addGeneratedKeys visits the buffers in the order of their names, to avoid a deadlock. Borrowed keys count toward a
+// buffer's maximum size, so an empty buffer might not be refilled until its borrowers have finished. Borrowing is
+// therefore like taking a lock. Without a fixed order, one call could borrow from buffer A and wait for B, while
+// another borrows from B and waits for A.
 func (l *Leader) addGeneratedKeys(ctx context.Context, p *prepared, indexes []int, wait issuer.WaitMode) {
 	spaceAt := func(i int) string { return issuer.SpaceName(p.original[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })

@@ -162,7 +162,8 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 // it. So Send works even while this node lags or its disk is completely full. Use it when no client expects
 // to read the effect on this node, for example to record visits to links.
 //
-// Only the leader checks whether the cluster has been upgraded far enough to support cmd.
+// WriteOne also checks on this node that the cluster has been upgraded far enough to support cmd. Send leaves that
+// check to the leader, and returns the leader's refusal as an error.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands := []*pb.Command{cmd}
 	w.requests.Assign(commands)

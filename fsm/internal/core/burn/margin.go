@@ -242,14 +242,18 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 	}
 }
 
-// SpillOver handles a burn limit that reaches the end of a key space's last tier, which row describes. After a
-// loss of log entries, kgs burns (marks as used) all keys numbered below limit, because they may have been
-// issued. If limit is less than the tier's size, SpillOver does nothing.
+// SpillOver extends a burn to the longer keys that a key space will get when it grows. After a loss of log entries,
+// kgs burns (marks as used) all keys numbered below limit, because they may have been issued. row describes the key
+// space's last tier, that is, its longest keys so far. If limit is less than the size of that tier, SpillOver does
+// nothing.
 //
-// Otherwise, the lost entries may also have added the next tier, and issued its first keys. That tier does not
-// exist here yet. So SpillOver stores in row.NextBurned how many of its keys to burn when the key space grows.
-// The count normally rises by margin, and is at least the part of limit that did not fit. For example, if the
-// last tier has 1 million keys and limit is 3.5 million, NextBurned becomes at least 2.5 million.
+// Otherwise, the lost entries may also have added the next tier, and issued keys from it. The next tier does not
+// exist here yet, so row.NextBurned records how many keys to burn in it later. SpillOver updates that count in two
+// steps:
+//
+//   - It normally adds the margin. For example, a margin of 100,000 keys raises a count of 0 to 100,000.
+//   - If the part of limit that exceeds the last tier is larger still, that part becomes the count. For example, if
+//     the last tier has 1 million keys and limit is 3.5 million, the count rises from 100,000 to 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {

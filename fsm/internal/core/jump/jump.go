@@ -70,8 +70,9 @@ func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 // Distance turns a random number into the number of keys that a new leader skips. The skip makes it unlikely
 // that the leader repeats keys which the cluster issued and then forgot in a rollback.
 //
-// size is the number of keys in the key space. The result is normally between 1 % and 99 % of Range(size),
-// for example 500 to 49,500 if size is a million.
+// size is the number of keys in the key space. A leader jumps within a small part of those keys, and Range(size) is
+// the size of that part. The result is normally between 1 % and 99 % of Range(size). For example, if size is a
+// million, Range(size) is 50,000, and the result is between 500 and 49,500.
 //
 // The result is smaller if the leader would skip many aliases (keys that users chose themselves), because
 // each costs a write. ungenerated is the number of keys that kgs has not reached yet, and aliases is the

@@ -114,14 +114,16 @@ func (r *holderReader) rowAt(tierID uint32, pos uint64) (_ *pb.Used, err error) 
 	return r.row, err
 }
 
-// mayHideLease helps WasReturned with a key that is no longer recorded under its lease (reservation). Normally
-// that means that the caller gave the key back. But restoring a backup can erase the record too. mayHideLease
-// reports whether a restore may have done so. row is the key's current row of used_keys, or nil, and leasedAt is
-// the log index of the lease.
+// mayHideLease reports whether restoring a backup may have erased the record of a key's lease (reservation). row is
+// the key's current row of used_keys, or nil, and leasedAt is the log index of the lease.
 //
-// When in doubt, mayHideLease reports true. At worst, a caller then retries its request, and receives a key that
-// it had given back. That causes no duplicate, because mayHideLease reports true only for burned keys, which kgs
-// never gives to another caller.
+// When a caller retries a request for keys, it gets the same keys again, unless it has given one of them back.
+// WasReturned normally concludes that a key was given back if the key's lease is no longer recorded. If mayHideLease
+// reports true, WasReturned does not draw that conclusion.
+//
+// When in doubt, mayHideLease reports true. At worst, the retry then receives a key that the caller had given back.
+// That causes no duplicate, because mayHideLease reports true only for burned keys, which kgs never gives to another
+// caller.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false

@@ -38,10 +38,11 @@ func (c *LinkCounter) Count(link string) (LinkCount, error) {
 }
 
 // CountRow counts a link's visits in the counter's time range, like Count, for a caller that has already read the
-// link's row of link_visits (value).
+// link's row of link_visits. The caller passes that row as value.
 //
-// least lets a caller skip links with few visits. If the link clearly has fewer than least visits in the range,
-// CountRow fills in only AllTime, which is much faster than an exact count.
+// The last argument is a minimum number of visits, with which a caller can skip rarely visited links. If the link's
+// visits in the range are clearly below the minimum, CountRow fills in only AllTime, which is much faster than an
+// exact count.
 func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCount, error) {
 	own, err := c.skim(value)
 	if err != nil || own.total.Visits < least || !own.needsPast && own.inRange < least {
@@ -75,7 +76,7 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 }
 
 // MayReach is a quick filter for links with few visits. row is an encoded row of link_visits. MayReach returns
-// false only if the row's total is certainly below least.
+// false only if the row's total is certainly below the given minimum.
 //
 // It decodes only the row's first field, which is normally the total. If the row starts with another field,
 // MayReach returns true.
