@@ -139,7 +139,7 @@ func (m *Machine) LinkCacheBytes() int64 { return m.cache.Stats().Bytes }
 func (m *Machine) LimitLinkCache(bytes int64) { m.cache.SetLimit(max(bytes, 0)) }
 
 // Find is like Link. But if there has never been a link with this spelling of the key, it looks
-// for the canonical form. at is the key of the link found.
+// for the canonical form. Find also returns the key under which it found the link.
 func (m *Machine) Find(key string) (at string, link *pb.Link, err error) {
 	folding := m.keys.Published().Folding // load before the lookup: from then on, no link is created under another spelling
 	link, err = m.Link(key)

@@ -28,8 +28,8 @@ func (s *skipper) scan(from, to []byte, fn func(key, value []byte) bool) error {
 	return s.it.Error()
 }
 
-// first moves to the first row in [from, to). to is the upper bound of the iterator. If
-// adjacent is set, the iterator is on the key just before from.
+// first moves to the first row in [from, to). The range ends at the iterator's upper bound. If adjacent is set, the
+// iterator is on the key just before the range.
 func (s *skipper) first(from, to []byte, adjacent bool) bool {
 	s.it.ResetStats()
 	ahead, state := s.known.after(from), pebble.IterAtLimit
@@ -67,7 +67,7 @@ func (s *skipper) first(from, to []byte, adjacent bool) bool {
 	return state == pebble.IterValid
 }
 
-// last moves to the last row in [from, to). from is the lower bound of the iterator.
+// last moves to the last row in [from, to). The range starts at the iterator's lower bound.
 func (s *skipper) last(from, to []byte) bool {
 	s.it.ResetStats()
 	behind, state := s.known.before(to), pebble.IterAtLimit

@@ -110,7 +110,7 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 	return *fresh.applied.Load(), nil
 }
 
-// install puts a complete, durable state in the place of the old one. On an error it closes fresh.
+// install puts a complete, durable state in the place of the old one. On an error it closes the new state.
 func (db *DB) install(old, fresh *state) error {
 	// From here on, writes of the new state must wait for space if the disk is full, and arm switches that on. (While
 	// the state was being built, they failed at once.) The disk now holds both states and may well fill up, and a

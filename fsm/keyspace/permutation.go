@@ -94,9 +94,9 @@ func (p *Permutation) AppendKey(dst []byte, pos uint64) []byte {
 	return p.AppendKeys(dst, pos, 1)
 }
 
-// AppendKeys appends n consecutively numbered keys to dst, without separators. The parameter from is the
-// number (position) of the first key. AppendKeys is much faster than n calls of AppendKey, and does not
-// allocate if dst has room for n*Space().KeyLength() more bytes. It panics if from+n exceeds Size().
+// AppendKeys appends n consecutively numbered keys to dst, without separators. The caller gives the number
+// (position) of the first key. AppendKeys is much faster than n calls of AppendKey, and does not allocate if dst has
+// room for n*Space().KeyLength() more bytes. It panics if from+n exceeds Size().
 func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	if from > p.size || n > p.size-from {
 		panic(fmt.Sprintf("keyspace: %d positions from %d are out of range: the space has %d", n, from, p.size))
@@ -118,7 +118,7 @@ func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	return dst[:len(dst)+total]
 }
 
-// encryptKeys fills out with the keys that start at position from. It encrypts several keys side
+// encryptKeys fills the buffer with consecutive keys, starting at the given position. It encrypts several keys side
 // by side, one in each lane, so that the processor can overlap their AES blocks.
 func (p *Permutation) encryptKeys(out []byte, from uint64) {
 	length := p.keyLength

@@ -86,7 +86,7 @@ func (p *Permutation) spellHalves() []uint32 {
 	return spelled
 }
 
-// lookUpKeys fills out with the keys that start at position from. It is encryptKeys with tables
+// lookUpKeys fills the buffer with consecutive keys, starting at the given position. It is encryptKeys with tables
 // in place of AES.
 func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 	halves := tableScratchPool.Get().(*tableScratch)
@@ -113,7 +113,7 @@ func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 	}
 }
 
-// splitBatch fills a and b with the halves of the consecutive positions that start at from.
+// splitBatch fills a and b with the halves of consecutive positions, starting at the given one.
 func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
 	sizeB := uint32(p.feistel.sizeB)
 	nextA, nextB := uint32(p.lowestA+from/p.feistel.sizeB), uint32(from%p.feistel.sizeB)

@@ -17,7 +17,7 @@ type Rows[V any] interface {
 	Ceil(pos uint64) (Run, V, bool)
 	// Put inserts the row, or replaces the row that starts at Run.From.
 	Put(Run, V)
-	// Delete removes the row that starts at from, which always exists.
+	// Delete removes the row that starts at the given position. That row always exists.
 	Delete(from uint64)
 }
 

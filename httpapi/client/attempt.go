@@ -50,7 +50,7 @@ type attempt struct {
 	closed   bool           // a response of HTTP/1 has closed the connection
 }
 
-// newAttempt prepares an attempt at the node with index at. The response can be read until ctx ends.
+// newAttempt prepares an attempt at the node with the given index. The response can be read until ctx ends.
 func (c *Client) newAttempt(ctx context.Context, call *call, at int) *attempt {
 	node := c.nodes[at]
 	t := &attempt{

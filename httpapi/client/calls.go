@@ -54,8 +54,8 @@ func (c *Client) mutate(ctx context.Context, method, path string, body any, opts
 	}, body, into)
 }
 
-// exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may
-// be nil.
+// exchange runs a call with body as JSON, and decodes the JSON response. Both the body and the destination for the
+// response may be nil.
 func (c *Client) exchange(ctx context.Context, call *call, body, into any) (Meta, error) {
 	got, err := c.answerTo(ctx, call, body, into)
 	if got == nil {

@@ -71,9 +71,9 @@ func cannotServe(err error) bool {
 	return HasCode(err, CodeNoLeader) || HasCode(err, CodeStopped) || errors.Is(err, errStale)
 }
 
-// reconnect makes later requests to this address use new connections. The parameter used is the http.Client whose
-// connections may be dead, and reconnect replaces it with a fresh copy. Nothing is replaced if another call has done so
-// already, or if the last reconnect was too recent.
+// reconnect makes later requests to this address use new connections. The caller passes the http.Client whose
+// connections may be dead, and reconnect replaces it with a fresh copy. Nothing is replaced if another call has done
+// so already, or if the last reconnect was too recent.
 //
 // Closing the idle connections is not enough, because net/http keeps a dead HTTP/2 connection as long as that
 // connection has open requests.

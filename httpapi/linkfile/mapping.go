@@ -84,8 +84,7 @@ func (m *mapping) isIgnored(name string) bool {
 	return len(m.ignored) > 0 && isWithin(name, func(name string) bool { return m.ignored[name] })
 }
 
-// isWithin reports whether is holds for the normal form of a name, or for that of one of its
-// parents.
+// isWithin reports whether the predicate holds for the normal form of a name, or for that of one of its parents.
 func isWithin(name string, is func(string) bool) bool {
 	for name = normal(name); !is(name); {
 		dot := strings.LastIndexByte(name, '.')

@@ -272,8 +272,8 @@ func (d *draft) setDomain(host string) {
 	}
 }
 
-// setCustom gives each short URL of a row a link. own is the code that the product has
-// generated, on host.
+// setCustom gives each short URL of a row a link. The arguments are the host and the code of the short URL that the
+// product generated.
 func (d *draft) setCustom(host, own string) error {
 	s := &d.codes
 	if len(s.custom) > maxCodes {

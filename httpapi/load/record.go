@@ -114,7 +114,7 @@ func (r *record) add(client int, done Done, took time.Duration, now time.Time, e
 	s.items += int64(done.Items)
 }
 
-// summary returns the results up to now, or up to the last response if now is zero.
+// summary returns the results up to the given time, or up to the last response if that time is zero.
 func (r *record) summary(now time.Time) Summary {
 	kinds := make([]*hdrhistogram.Histogram, max(1, len(r.config.Kinds)))
 	for i := range kinds {

@@ -188,7 +188,7 @@ func (r *Run) drive(ctx context.Context, client int) {
 }
 
 // next waits until the next operation is due. It returns the time from which to measure
-// latency. more is false when the run is over.
+// latency. The second result is false when the run is over.
 func (r *Run) next(ctx context.Context) (due time.Time, more bool) {
 	now := time.Now()
 	if r.config.Rate == 0 {

@@ -11,7 +11,7 @@
 //   - A quarantine is the period that a returned key waits before it can be issued again.
 //   - Reported keys are keys that the losing side of a split brain may have issued.
 //   - A timeline counts visits over time. Its head is its most recent part.
-//   - A sum adds up the visits of all links in a domain, or of those with one tag.
+//   - A sum adds up the visits of all links in a domain, or of the domain's links with one tag.
 //   - A tally holds the visit counts that are exact: the totals, and the counts by day, hour and country.
 //   - The backlog of a sum is the changes that have not been merged into the sum yet.
 //   - The past of a link is its older visit counts, which were moved out of its row in link_visits.
@@ -80,7 +80,8 @@
 //	idempotency         idempotency key                                  pb.IdempotencyRecord
 //	idempotency_expiry  time, idempotency key                            -
 //
-// The key of a link is stored as the link's ID, which also names the domain (see [LinkID]). In link_lists, an index
-// that is kept per domain has the domain and a 0 after the byte "index". Numbers are big-endian, so that rows are
-// ordered by number. Runs are half-open: the end is the first position after the run.
+// In a row's database key, the key of a link is written as the link's ID, which also names the domain (see
+// [LinkID]). In link_lists, an index that is kept per domain has the domain and a 0 after the byte "index". Numbers
+// are big-endian, so that rows are ordered by number. Runs are half-open: the end is the first position after the
+// run.
 package schema

@@ -48,8 +48,8 @@ func (tx *Txn) Now() int64 {
 	return tx.State.Clock
 }
 
-// DueRows returns the first keys, up to limit, of a table that is ordered by time. They are
-// those of time by or earlier.
+// DueRows returns the first keys, up to limit, of a table that is ordered by time. It returns only keys with the
+// given time or an earlier one.
 func (tx *Txn) DueRows(t store.Table, by int64, limit int) (keys [][]byte) {
 	if by < 0 {
 		return nil

@@ -120,8 +120,8 @@ func (tx *Txn) write(to func(store.Table, []byte, []byte), t store.Table, key []
 	return encoded
 }
 
-// Rows returns copies of the rows [from, to) of a table. It calls more before each row, and
-// stops if that returns false.
+// Rows returns copies of the rows [from, to) of a table. It calls the given function before each row, and stops if
+// the function returns false.
 func (tx *Txn) Rows(t store.Table, from, to []byte, more func() bool) (rows []schema.Row) {
 	tx.Batch.Scan(t, from, to, func(key, value []byte) bool {
 		ok := more()

@@ -52,7 +52,7 @@ func purposeOf(token fsm.IdentifiedToken) purpose {
 	}
 }
 
-// findEnding implements Ending. all must hold every token, the oldest first. A token counts as replaced if a
+// findEnding implements Ending. The caller must pass every token, the oldest first. A token counts as replaced if a
 // newer token with the same purpose is valid at least as long. Sessions of people get no warning.
 func findEnding(all []fsm.IdentifiedToken, now time.Time) (ending []fsm.IdentifiedToken) {
 	coveredUntil := map[purpose]int64{} // for each purpose, the latest expiry among the newer tokens

@@ -62,8 +62,8 @@ func (w *waitingPolls) isRetestDue(members []peers.Member, last uint64) bool {
 	return isDue
 }
 
-// needsEntry reports whether a member has the log up to last, and a fault that may be a failed write. The status
-// does not tell that from another fault, such as a wrong clock.
+// needsEntry reports whether a member has the log up to the given index, and a fault that may be a failed write. The
+// status does not tell that from another fault, such as a wrong clock.
 func needsEntry(m peers.Member, last uint64) bool {
 	status := m.Status
 	return status.GetFault() != "" && status.DiskFull == "" && !status.Stopping && status.LastLog >= last

@@ -21,7 +21,7 @@ func FoundingTerms(list string, autoInit bool) string {
 	return list + waitsForInit
 }
 
-// explainTerms says why this node, with the terms own, founds no cluster with a peer that has other terms.
+// explainTerms says why this node founds no cluster with a peer whose terms differ from this node's.
 func explainTerms(peer, theirs, own string) error {
 	theirList := strings.TrimSuffix(theirs, waitsForInit)
 	ownList, waits := strings.CutSuffix(own, waitsForInit)

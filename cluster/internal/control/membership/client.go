@@ -63,7 +63,7 @@ func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 	})
 }
 
-// Transfer has the leader transfer leadership to a node, or to any voter if to is "".
+// Transfer has the leader transfer leadership to the node with the given id, or to any voter if the id is "".
 func (c *Client) Transfer(ctx context.Context, to string) error {
 	asked := "" // the leader that may already have transferred leadership, but whose answer was lost
 	return c.changeAtLeader(ctx, func(ctx context.Context, at forward.Ref, _ bool) error {

@@ -17,8 +17,7 @@ const (
 	deadTimeout = 15 * time.Second // of one removal
 )
 
-// RemoveDead removes members that have been unreachable for too long, one member at a time. The parameter after is
-// the limit.
+// RemoveDead removes members that have been unreachable for the given duration, one member at a time.
 //
 // RemoveDead does not measure the time with a clock, but adds deadTick for each unanswered poll. So only the time
 // in which this leader was really polling counts. Otherwise a leader that was just elected, or whose process was

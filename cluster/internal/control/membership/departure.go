@@ -113,8 +113,8 @@ func (d *Departure) Drain(ctx context.Context, from mux.Identity, r *clusterpb.R
 	}
 }
 
-// AwaitRemoval reports that the requests are drained. It then calls removed until that returns
-// an error, or until the removal has timed out.
+// AwaitRemoval reports that the requests are drained. It then polls the given function until the function returns an
+// error, or until the removal has timed out.
 func (d *Departure) AwaitRemoval(ctx context.Context, removed func() error) error {
 	d.end.Do(func() { close(d.drained) })
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)

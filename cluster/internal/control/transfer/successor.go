@@ -37,7 +37,7 @@ const (
 	successorPoll = 50 * time.Millisecond
 )
 
-// successor returns the target of a transfer: the voter named by to or, if to is "", the best one.
+// successor returns the target of a transfer: the voter with the given id, or the best voter if the id is "".
 func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Server, error) {
 	if leader := m.cfg.Router.Current(); leader.ID == m.cfg.Node { // stop probing when leadership ends
 		bound, cancel := leader.Bind(ctx)

@@ -68,8 +68,8 @@ type Mover struct {
 // New returns the mover of a node.
 func New(cfg Config) *Mover { return &Mover{cfg: cfg} }
 
-// To transfers leadership to the voter with this id, or to a suitable one if to is "". If
-// this node still leads afterwards, it serves again, even if ctx has ended.
+// To transfers leadership to the voter with this id, or to a suitable one if the id is "". If this node still leads
+// afterwards, it serves again, even if ctx has ended.
 func (m *Mover) To(ctx context.Context, to string) error {
 	term, err := m.cfg.Leadership.Leading()
 	if err != nil {

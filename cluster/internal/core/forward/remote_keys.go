@@ -132,7 +132,7 @@ func (r *remoteLeader) sendKeyCalls(calls []*keyCall, wait issuer.WaitMode) {
 	}
 }
 
-// keysRPC fetches the keys for several callers' calls in one RPC to the leader. An RPC holds a list of key requests.
+// keysRPC fetches the keys for all the given calls with one RPC to the leader. An RPC holds a list of key requests.
 // Consecutive calls for the same key space are merged into one such request, of up to maxMerged keys.
 //
 // keysRPC answers the calls, with one exception. If the leader permanently refuses a merged request, keysRPC returns

@@ -40,7 +40,7 @@ func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	return batch, runs
 }
 
-// isCloseAfter reports whether run follows the run before, and the gap between them is at most before.Len().
+// isCloseAfter reports whether the second run follows the first, with a gap that is no longer than the first run.
 func isCloseAfter(before, run keyspace.Run) bool {
 	return before.To <= run.From && run.From-before.To <= before.Len()
 }

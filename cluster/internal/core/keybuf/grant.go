@@ -54,8 +54,8 @@ func CountKeys(grants []Grant) (n uint64) {
 	return n
 }
 
-// SameTier appends more to before, the grants that one request has collected so far. If more is of another
-// tier because the key space grew, SameTier drops before: a request gets keys of one length only.
+// SameTier appends new grants to the grants that one request has collected so far. If the new grants are of another
+// tier because the key space grew, SameTier drops the earlier grants: a request gets keys of one length only.
 func SameTier(before, more []Grant) []Grant {
 	if len(before) > 0 && len(more) > 0 && before[0].Space != more[0].Space {
 		return more

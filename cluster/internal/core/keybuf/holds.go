@@ -41,7 +41,7 @@ func (b *Buffer) RecordLease(term, index uint64, tierID uint32, incoming []keysp
 // b.incoming lists the reserved keys that are still on their way to the buffer. A key that stayed on the list would
 // count as not handed out even after a client got it. The caller holds the lock.
 //
-// Keys arrive in order, so a number below from that is still on the list will never arrive, and is removed too. For
+// Keys arrive in order, so any lower number that is still on the list will never arrive, and is removed too. For
 // example, if b.incoming is [100,200), trimIncoming(101, 150) leaves [150,200).
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {

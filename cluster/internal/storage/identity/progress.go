@@ -56,7 +56,7 @@ func (h Hello) lacksIncarnation(incarnation uint64) bool {
 	return !slices.Contains(h.Incarnations, incarnation)
 }
 
-// nextIncarnations returns past with a new incarnation at its end.
+// nextIncarnations returns the list of past incarnations with a new one at its end.
 func nextIncarnations(past []uint64, random uint32) []uint64 {
 	counter := Hello{Incarnations: past}.Incarnation()>>randomBits + 1
 	return appendBounded(past, counter<<randomBits|uint64(random), maxIncarnations)

@@ -180,9 +180,9 @@ func (r *Roster) Lists(id, disk string) bool {
 }
 
 // Changed returns the position (index and term) of the last log entry that changed clients' data, for example by
-// creating a short link. The result stored is the last such entry in this node's log, and applied is the last one
-// that this node has applied. Both indexes are reduced by the number of empty entries before them (see
-// Hello.Changed).
+// creating a short link. The first result (stored) is the last such entry in this node's log, and the second
+// (applied) is the last one that this node has applied. Both indexes are reduced by the number of empty entries
+// before them (see Hello.Changed).
 //
 // The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a peer
 // on the other side has applied more than the node itself has stored.

@@ -78,7 +78,7 @@ type ballots struct {
 	last    atomic.Pointer[ballot] // it is on the disk
 }
 
-// openBallots opens a file that contains last.
+// openBallots opens a file that contains the given ballot.
 func openBallots(path string, last *ballot) (*ballots, error) {
 	db, err := openBoltFile(path)
 	if err != nil {

@@ -193,7 +193,7 @@ func (g *guardedLog) unhide(first uint64) {
 	}
 }
 
-// suffix returns the entries from index from on.
+// suffix returns the entries in the index range [from, last].
 func (g *guardedLog) suffix(from, last uint64) (*logView, error) {
 	view := &logView{from: from}
 	size := 0

@@ -57,7 +57,7 @@ func openLastWrite(files vfs.FS, path string) (*lastWriteFile, error) {
 	return &lastWriteFile{file: file}, err
 }
 
-// write stores the result of now. If that fails, the previous content is still true.
+// write stores the progress that the given function returns. If that fails, the previous content is still true.
 func (m *lastWriteFile) write(now func() progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -31,7 +31,7 @@ type plannedSpace struct {
 }
 
 // continueSpace merges two rows that describe the same tier (a key space's keys of one length), and returns the
-// tier's row after the restore. own is this cluster's row, and backed is the backup's row or nil.
+// tier's row after the restore. It takes this cluster's row (own), and the backup's row (backed), which may be nil.
 //
 // The result is mostly a copy of own. But its HighWaterMark (the number of the next new key) is the higher of the two
 // rows' values, so that new keys begin after the keys of both the cluster and the backup. Keys that the leader has

@@ -115,7 +115,7 @@ func (e *edit) addCurrent() {
 	}
 }
 
-// update brings the draft from the state before to that of p. After an error the draft is unusable.
+// update brings the draft from the given earlier state to the state of p. After an error the draft is unusable.
 func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) error {
 	// The burn limits depend on the excluded keys, so those come first.
 	first := &edit{draft: d, plan: p}

@@ -104,8 +104,8 @@ func (e *edit) withoutUsed(runs []keyspace.Run, scan schema.ScanFunc, id uint32)
 	return append(free, runs...)
 }
 
-// sparedOf returns the first runs of positions that are skipped, unused and not below from. It
-// returns none if the backup has used one of them, which then is of another history.
+// sparedOf returns the first runs of positions that are skipped, unused and not below the given position. It returns
+// none if the backup has used one of them, which then is of another history.
 func (e *edit) sparedOf(id uint32, from uint64, most int) (spared []keyspace.Run) {
 	e.now.rows.Scan(store.SkippedKeys, schema.SpaceKey(id), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		rest, _, _ := schema.UnusedRow(key, value, true)

@@ -81,9 +81,9 @@ func (f Floors) Costs(rows []*pb.Keyspace, isDisaster bool) []Cost {
 // Compare returns, for each key space, how many keys a restore or a recovery burns (discards), and how many keys
 // remain.
 //
-// The argument before holds the rows of all key spaces before the burn, with one row for each key length. The
-// argument after holds the same rows with HighWaterMark and Unused updated. If the burn makes a key space grow to
-// longer keys, after has the new row too. suspended names the key spaces that also stop issuing keys (see package
+// The first list holds the rows of all key spaces before the burn, with one row for each key length. The second list
+// holds the same rows with HighWaterMark and Unused updated. If the burn makes a key space grow to longer keys, the
+// second list has the new row too. suspended names the key spaces that also stop issuing keys (see package
 // disaster).
 func Compare(before, after []*pb.Keyspace, suspended map[string]bool) (costs []Cost) {
 	for _, row := range before {

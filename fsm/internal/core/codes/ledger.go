@@ -324,9 +324,9 @@ func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redem
 	l.add(code.timeKey(redemption.Time, reference), batchAndLabel)
 }
 
-// undo cancels one redemption of a voucher code, which gives the code that use back. The parameter reference
-// is the client's name for the redemption, such as an order id, and the parameter at is the time of the undo.
-// The caller passes the redemption's stored row, after checking that the row is not already marked as undone.
+// undo cancels one redemption of a voucher code, which gives the code that use back. The reference is the client's
+// name for the redemption, such as an order id. The last argument is the time of the undo. The caller passes the
+// redemption's stored row, after checking that the row is not already marked as undone.
 //
 // If the undo arrives before the redemption itself, the caller passes a nil row. undo then only marks the
 // reference as undone, so that the redemption is refused when it arrives.

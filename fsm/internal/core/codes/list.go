@@ -140,7 +140,7 @@ func (l *lister) selectedBatch(space uint32, id uint64) *pb.Take {
 	return batch
 }
 
-// addRun adds the codes of a batch from next up to the position end, or as many as fit.
+// addRun adds the codes of a batch, or as many as fit. It starts with the given code, and stops at the end position.
 func (l *lister) addRun(next codeID, end uint64, batch *pb.Take) {
 	// A tier is unknown if it was added after the Reader was created. Its codes are newer than the
 	// request then.

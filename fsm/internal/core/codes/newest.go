@@ -8,7 +8,7 @@ import (
 )
 
 // scanBatchesBack calls fn with the rows of a key space's batches, the newest first, until fn returns
-// false. It begins at the cursor from, or at the newest batch if that is "".
+// false. It begins at the given cursor, or at the newest batch if the cursor is "".
 func (v *viewRows) scanBatchesBack(space uint32, from string, fn func(key, value []byte) bool) {
 	prefix := rowPrefix(batchRows, space)
 	keyOf := func(batch uint64) []byte { return binary.BigEndian.AppendUint64(rowPrefix(batchRows, space), batch) }

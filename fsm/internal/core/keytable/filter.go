@@ -191,7 +191,7 @@ func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
 	return next
 }
 
-// grant records that count positions may be issued, starting at from.
+// grant records that the positions [from, from+count) may be issued.
 func (f *keyFilter) grant(from, count uint64) {
 	run := keyspace.Run{From: from, To: from + count}
 	f.granted = keyspace.AppendRun(f.granted, run)

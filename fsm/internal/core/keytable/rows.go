@@ -137,7 +137,7 @@ func (r usedRows) Delete(from uint64) {
 	r.tier.tx.Batch.Delete(store.UsedKeys, r.key(from))
 }
 
-// uncache drops the row that usedAt has cached if it starts at from. That is enough, because
+// uncache drops the row that usedAt has cached if the row starts at the given position. That is enough, because
 // every change of a row writes or deletes it at its first position.
 func (r usedRows) uncache(from uint64) {
 	cached := r.tier.lastUsed

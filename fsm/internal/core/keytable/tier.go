@@ -84,8 +84,7 @@ func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 // continuing could issue a key twice.
 //
 // The other two arguments are for the error message, which has the form "positions 10 to 19 of NAME are FOUND".
-// The argument run gives the positions, and the argument found says what is wrong with them, such as "skipped
-// before".
+// The run gives the positions, and the last argument says what is wrong with them, such as "skipped before".
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

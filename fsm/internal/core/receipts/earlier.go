@@ -82,8 +82,8 @@ func indexOf(earlier []*pb.EarlierSecret, linkSecret []byte) int {
 	return slices.IndexFunc(earlier, func(e *pb.EarlierSecret) bool { return bytes.Equal(e.LinkSecret, linkSecret) })
 }
 
-// Find returns the element of earlier for a secret that OpenWithAny has returned, or nil. The current secret has
-// an element if the cluster has restored a backup of its own lost writes.
+// Find returns the list's element for a secret that OpenWithAny has returned, or nil. The current secret has an
+// element if the cluster has restored a backup of its own lost writes.
 func Find(earlier []*pb.EarlierSecret, secret []byte) *pb.EarlierSecret {
 	i := max(indexOf(earlier, secret), indexOf(earlier, linkSecretOf(secret)))
 	if i < 0 {

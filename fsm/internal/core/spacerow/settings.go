@@ -2,8 +2,8 @@ package spacerow
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// Inherit gives row the name and the settings of another row, from. The settings are everything that an admin
-// chooses, except the key length. The id, the permutation key and the counters are not copied.
+// Inherit gives row the name and the settings of another row. The settings are everything that an admin chooses,
+// except the key length. The id, the permutation key and the counters are not copied.
 //
 // If you add a setting, copy it here. Every new row gets its settings from Inherit, so the setting would
 // otherwise be lost, for example when the key space grows and gets a row for longer keys.

@@ -112,7 +112,8 @@ const (
 )
 
 // New returns an empty log, which has all changes from the first entry on. It keeps them in
-// chunks of chunkSize bytes, and drops the oldest chunk when it has more than keep.
+// chunks of chunkSize bytes, and drops the oldest chunk when there are too many. keep is the maximum number of
+// chunks.
 func New(chunkSize, keep int) *Log {
 	return &Log{chunk: chunkSize, keep: keep, floor: Through(0)}
 }

@@ -18,8 +18,8 @@ type Watcher struct {
 	at    int    // offset in it
 }
 
-// Watch returns a Watcher that reads the changes to links, exactly once each and in log order. The parameter after
-// is the ID of the last change that the caller has seen. With the zero ID, the Watcher starts at the next change.
+// Watch returns a Watcher that reads the changes to links, exactly once each and in log order. The caller passes the
+// ID of the last change that it has seen. With the zero ID, the Watcher starts at the next change.
 //
 // Watch returns ErrGone if this node lacks some of the requested changes. A node keeps only the latest
 // changes, and none from before it started or before its state was replaced.

@@ -32,8 +32,8 @@ func (b *Budget) Spend() bool {
 	return true
 }
 
-// Restamp sets the timestamps of links that are later than now back to now, starting at a key.
-// It returns the key to continue at, or "" at the end.
+// Restamp sets links' timestamps back to the given time if they are later than that time. It starts at the given
+// key. It returns the key to continue at, or "" at the end.
 func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 	type change struct {
 		key       string

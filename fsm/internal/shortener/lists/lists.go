@@ -143,8 +143,9 @@ func (l *listing) fill(list *Page) error {
 	return err
 }
 
-// search offers up to most links of a source to take, as nil if they do not match, until take
-// refuses one. It returns the position after which to continue, or "" at the end.
+// search passes the links of a source to the callback, until it reaches the given maximum or the callback refuses a
+// link. A link that does not match is passed as nil. It returns the position after which to continue, or "" at the
+// end.
 func (l *listing) search(s source, after string, most int, take func(key []byte, link *pb.Link) bool) (next string, err error) {
 	left, last := most*tombstonesPerLink, []byte(nil)
 	var failed error

@@ -109,8 +109,8 @@ func CountTags(db *store.DB, domain string) (count uint64, known bool, err error
 	return count, err == nil, err
 }
 
-// Tags returns up to limit tags in alphabetical order, starting with the first one greater than
-// after. Each tag takes one seek, no matter how many links have it.
+// Tags returns up to limit tags in alphabetical order, starting with the first one that sorts after the given tag.
+// Each tag takes one seek, no matter how many links have it.
 func Tags(db *store.DB, after string, limit int) (tags []string, err error) {
 	r, err := db.Reader() // it skips the rows of deleted links
 	if err != nil {

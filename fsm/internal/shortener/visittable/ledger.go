@@ -112,7 +112,7 @@ func MoveWork(rows schema.Getter, link string) int {
 	return 0
 }
 
-// Merge adds the visits in add to those in to, within the limits of a row.
+// Merge adds the visits of its second argument to the first, within the limits of a row.
 func Merge(to, add *pb.Visits) {
 	mergeVisits(to, add, addNames)
 	addHoursAndCountries(to, add, plus)

@@ -38,7 +38,7 @@ func (c *LinkCounter) Count(link string) (LinkCount, error) {
 }
 
 // CountRow counts a link's visits in the counter's time range, like Count, for a caller that has already read the
-// link's row of link_visits. The caller passes that row as value.
+// link's row of link_visits. The second argument is that row.
 //
 // The last argument is a minimum number of visits, with which a caller can skip rarely visited links. If the link's
 // visits in the range are clearly below the minimum, CountRow fills in only AllTime, which is much faster than an

@@ -26,8 +26,8 @@ const (
 
 func pastKey(link string) []byte { return append([]byte(link), pastSuffix) }
 
-// needsClosing reports whether a row has days or names that belong in the past. first was its
-// first day before the change.
+// needsClosing reports whether a row has days or names that belong in the past. The argument is the row's first day
+// before the change.
 func (r *visitRow) needsClosing(first uint32) bool {
 	if max(len(r.names[0]), len(r.names[1]), len(r.names[2])) > roomForNames.Names {
 		return true

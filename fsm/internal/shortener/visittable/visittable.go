@@ -97,7 +97,7 @@ func (h histogram) add(key uint32, count uint64) {
 	}
 }
 
-// trim keeps the keys from first on, and of these the highest ones up to most.
+// trim drops the keys below the given first key. If more than the given maximum remain, it keeps the highest ones.
 func (h histogram) trim(first uint32, most int) {
 	at, _ := slices.BinarySearch(*h.keys, first)
 	at = max(at, len(*h.keys)-most)

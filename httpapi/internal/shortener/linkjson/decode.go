@@ -134,7 +134,7 @@ func (f *Fields) checkPlace() error {
 	return keys.CheckSpaceName(strictjson.Value(f.keyspace))
 }
 
-// DecodeCreate decodes and checks a new link. more are additional fields.
+// DecodeCreate decodes and checks a new link. The caller can pass additional fields to decode.
 func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more ...strictjson.Field) (*pb.CreateLink, error) {
 	var f Fields
 	var room [22]strictjson.Field

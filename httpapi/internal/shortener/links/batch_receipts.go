@@ -22,8 +22,8 @@ type lineReceipt struct {
 	err    error // why it cannot be decoded
 }
 
-// share gives the link of a line the receipt of the line from, unless that is nil, and keeps it
-// for later lines.
+// share gives a line's link the receipt of an earlier line, if the last argument names one. It keeps the link's
+// receipt for later lines.
 func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 	if from != nil {
 		r, ok := rs[*from]

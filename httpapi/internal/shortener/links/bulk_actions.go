@@ -54,8 +54,8 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 	return h.runBulk(ctx, c, req, edit.action)
 }
 
-// decodeBulk decodes the selection of a bulk action into r. more are the fields of the action.
-// If r has a condition of its own, the client need not give one.
+// decodeBulk decodes the selection of a bulk action into r. The caller passes the action's own fields. If r has a
+// condition of its own, the client need not give one.
 func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.Field) (_ bulkRequest, err error) {
 	var f filterFields
 	var keys []string
@@ -105,7 +105,7 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 	return r, nil
 }
 
-// decode decodes the fields that all bulk actions have, and more.
+// decode decodes the fields that all bulk actions have, and the given fields.
 func (r *bulkRequest) decode(c echo.Context, more ...strictjson.Field) error {
 	var cursor string
 	err := request.DecodeIdempotent(c, strictjson.NullIsWrong, append(more, strictjson.Bool("dry_run", &r.dryRun), strictjson.String("cursor", &cursor))...)

@@ -80,7 +80,7 @@ func (h *Handler) DeleteTag(ctx context.Context, c echo.Context) error {
 	return h.replaceTag(ctx, c, req, tag)
 }
 
-// decodeForTag decodes the fields that both actions on a tag have, and more.
+// decodeForTag decodes the fields that both actions on a tag have, and the given fields.
 func (r *bulkRequest) decodeForTag(c echo.Context, tag *string, more ...strictjson.Field) error {
 	var before *string
 	if err := r.decode(c, append(more, strictjson.String("tag", tag), strictjson.String("created_before", &before))...); err != nil {

@@ -131,7 +131,7 @@ func parseSubscribed(names []string) (*uint32, error) {
 }
 
 // decodeWebhook decodes and checks the settings of a webhook, and also returns the raw body.
-// more are additional fields.
+// The caller can pass additional fields to decode.
 func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strictjson.Nulls, more ...strictjson.Field) (*pb.PutWebhook, []byte, error) {
 	op := &pb.PutWebhook{}
 	var events *[]string

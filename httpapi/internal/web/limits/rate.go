@@ -115,7 +115,7 @@ func (l *Rate) ChargeN(client Client, now time.Time, n int) { l.find(client, tru
 // PerSecond returns the rate at which a budget grows.
 func (l *Rate) PerSecond() float64 { return float64(l.rate) }
 
-// wait returns the seconds until left has grown to 1: a whole number, at least 1.
+// wait returns the seconds until the given remaining allowance has grown to 1: a whole number, at least 1.
 func (l *Rate) wait(left float64) int {
 	return max(1, int(math.Ceil((1-left)/float64(l.rate))))
 }

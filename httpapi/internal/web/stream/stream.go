@@ -129,8 +129,8 @@ func (e *Stream) Send(events []byte) bool {
 	return err == nil && http.NewResponseController(e.c.Response()).Flush() == nil
 }
 
-// Wait blocks until changed is closed or a heartbeat is due; beat reports the latter. on is
-// false if the stream must end.
+// Wait blocks until the channel is closed or a heartbeat is due. The first result is true for a heartbeat. The
+// second is false if the stream must end.
 func (e *Stream) Wait(changed <-chan struct{}) (beat, on bool) {
 	select {
 	case <-changed:

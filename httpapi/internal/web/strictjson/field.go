@@ -88,8 +88,8 @@ func (f Field) clear() bool {
 	return true
 }
 
-// String describes a member that is a string. into is a *string, or a **string to tell whether
-// it is absent.
+// String describes a member that is a string. The destination is a *string, or a **string to tell whether the member
+// is absent.
 func String(name string, into any) Field { return Custom(name, into, "a string") }
 
 // Strings describes a member that is a list of strings.

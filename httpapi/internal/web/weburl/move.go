@@ -77,8 +77,7 @@ func endsInSeparator(rest string) bool {
 	return rest != "" && strings.Contains("/?#&=-_.", rest[len(rest)-1:])
 }
 
-// NewMove returns the move between two beginnings. Its errors are problems about the fields
-// from and to.
+// NewMove returns the move between two beginnings. Its errors are problems about the fields "from" and "to".
 func NewMove(from, to string) (m Move, err error) {
 	if m.from, err = parsePrefix(from); err != nil {
 		return m, problem.Field("from").InvalidURLf("%v", err)

@@ -59,7 +59,7 @@ type verifier struct {
 	lastErr    error
 }
 
-// verify asks the address with the index at for all links.
+// verify asks the address with the given index for all links.
 func verify(ctx context.Context, cs *clients, at int, links []link) addressResult {
 	v := &verifier{
 		clients: cs,

@@ -26,7 +26,7 @@ type rival struct {
 	keys int // that fit both key spaces
 }
 
-// findRivals returns the key spaces besides own. There are none if the user has named own.
+// findRivals returns all key spaces except the given one. There are none if the user has named that key space.
 func findRivals(ctx context.Context, s *remote.Session, own client.Keyspace, o options) (*rivals, error) {
 	r := &rivals{own: keyfile.FormOf(own)}
 	if o.keyspace != "" {

@@ -62,7 +62,8 @@ func mayBeCutOff(status client.ClusterStatus, err error) bool {
 	return !isLed(status.Nodes, status.Leader) && !hasOtherSide(status.Nodes)
 }
 
-// isOtherCluster reports whether first names its cluster, and other is not about that one.
+// isOtherCluster reports whether the first status names its cluster, and the second status is not about that
+// cluster.
 func isOtherCluster(first, other client.ClusterStatus) bool {
 	return first.ClusterID != "" && (first.ClusterID != other.ClusterID || !shareMember(first, other))
 }

@@ -81,8 +81,8 @@ func (m *Manager) Supplement(port *tls.Config) {
 	}
 }
 
-// ownOrIssued prefers own, which may be nil, to the CA's certificate for a name or else for the
-// base URL.
+// ownOrIssued prefers the node's own certificate, which may be nil, to the CA's certificate for a name or else for
+// the base URL.
 func (m *Manager) ownOrIssued(name string, own *tls.Certificate) *tls.Certificate {
 	rows := m.state.Certificates().Certificates
 	issued, _ := m.parse(cmp.Or(rows[name], rows[m.cfg.Host])) // own may suffice

@@ -93,7 +93,7 @@ func FromStart(file *io.SectionReader) *io.SectionReader {
 	return io.NewSectionReader(file, 0, file.Size())
 }
 
-// ReadText returns the decoded text of what Open opens. It refuses a file of more than most bytes.
+// ReadText returns the decoded text of what Open opens. It refuses a file that exceeds the given number of bytes.
 func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 	in, _, err := Open(cmd, path)
 	if err != nil {

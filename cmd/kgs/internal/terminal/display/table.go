@@ -173,8 +173,8 @@ func fit(rows [][]Cell, most int) [][]Cell {
 	return rows
 }
 
-// extent returns the widths of the columns, including last cells, and by how much their sum
-// exceeds most.
+// extent returns the widths of the columns, including last cells, and by how much the table exceeds the given
+// maximum width.
 func extent(rows [][]Cell, most int) (widths []int, over int) {
 	widths = columns(rows)
 	for _, row := range rows {

@@ -36,7 +36,7 @@ func syntaxError(text string, parserErr error) error {
 }
 
 // mistakeIn describes what is wrong with a line, or returns "". It names a cure only if the line is valid with it.
-// above are the valid lines above.
+// The first argument holds the valid lines that precede the line.
 func mistakeIn(above, line string) string {
 	isCured := func(line string) bool { return areSettings(above + line) }
 	text := strings.TrimSpace(line)
