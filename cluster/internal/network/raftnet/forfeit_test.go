@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -44,7 +45,7 @@ func TestACandidateWhoseListChangesDoesNotWin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				c := startCandidate(t, history.lists...)
-				preVote := <-c.b.Consumer()
+				preVote := c.awaitPreVote()
 				history.meanwhile(c)
 				check.Equal(t, c.State(), raft.Candidate)
 
@@ -61,7 +62,7 @@ func TestACandidateWhoseListChangesDoesNotWin(t *testing.T) {
 func TestACandidateForfeitsOnlyOneElection(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := startCandidate(t, votersNamed("a", "b", "c"))
-		preVote := <-c.b.Consumer()
+		preVote := c.awaitPreVote()
 		c.install(votersNamed("a", "b", "d"))
 
 		grant(preVote)
@@ -132,6 +133,15 @@ func startCandidate(t *testing.T, lists ...raft.Configuration) *lateCandidate {
 	a.servers.Store(new(node{raft: r}.servers))
 	a.Restrict(Electorate{Self: "a", Supports: func(raftlog.Position) bool { return true }})
 	return &lateCandidate{Raft: r, t: t, b: transportOn(t, net, "b")}
+}
+
+// awaitPreVote returns the pre-vote that b receives, once a has also tried to ask c. Raft asks each voter from a
+// goroutine of its own. If the request to c began only after a had heard from a leader, forgetLeader would end the
+// candidacy.
+func (c *lateCandidate) awaitPreVote() raft.RPC {
+	preVote := <-c.b.Consumer()
+	synctest.Wait()
+	return preVote
 }
 
 // appendAfterTimeoutNow sends entry 2. Without the TimeoutNow, the append would end the candidacy.
