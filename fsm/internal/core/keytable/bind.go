@@ -39,10 +39,10 @@ func (t *Tables) assignAlias(op *pb.CreateLink) (key string, refused *pb.Result)
 	key = t.folding.Canonical(op.Alias)
 	refused = t.claimAlias(op.Domain, op.Alias, key)
 
-	// If the alias is a key of a case-insensitive key space, write a marker row that says "this key has a link".
-	// Without the marker, no other domain could use the same name. For example, a.example gets a link "SALE24",
-	// and b.example later asks for that name too. canShareAlias allows the second link only if it finds the first
-	// one, and outside the default domain, it finds links only by their markers.
+	// If the alias is a key of a case-insensitive key space, write a marker row that lets other domains use the
+	// same name later. For example, a.example gets a link "SALE24", and b.example then asks for that name too.
+	// canShareAlias allows the second link only if it can find the first. Outside the default domain, it can find a
+	// link only by its marker.
 	if refused == nil && t.folding.Has(key) {
 		t.recordOutsideDefault(op.Domain, key)
 	}
@@ -166,14 +166,13 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 	return refusal.New(code, "%s is not a key of %q: %s", key, tr.row.Name, tr.perm.Fault(key))
 }
 
-// issuingLease returns the row of the lease (a leader's reservation of keys) that contains the key with number
-// pos. ok is false if no client can have received that key, which means that the caller has guessed it.
+// issuingLease returns the row of the lease (a leader's reservation of keys) that contains the key with number pos.
+// ok is false if no client can have received that key, so the client that presents the key has guessed it.
 //
-// Reserved keys wait in the leader's buffer until they are handed out. So the leader checks its buffer before it
-// proposes a link, and refuses a key that is still there. But that check misses a key whose lease was in flight,
-// and had not reached the buffer yet. issuingLease rejects such keys with the help of bufferedTo, the log index
-// of the last lease that was in the buffer at the time of the check. For example, if entries 50 and 60 reserve
-// keys and bufferedTo is 50, issuingLease rejects the keys of entry 60.
+// A leased key waits in the leader's buffer until it is handed out. So before the leader proposes a link, it checks
+// that the key has left the buffer. But a key also passes that check if it has not reached the buffer yet. To catch
+// such keys, the leader sends bufferedTo, the log index of the last lease that had reached the buffer. For example,
+// if entries 50 and 60 lease keys and bufferedTo is 50, ok is false for the keys of entry 60.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease *pb.Used, ok bool) {
 	_, row, ok := tr.used().Find(pos)
 	if !ok {
@@ -250,10 +249,9 @@ func (t *Tables) provesKey(op *pb.CreateLink, tier *tier, pos uint64, lease *pb.
 // that the caller received the key before the loss. That harms nobody else, because kgs never issues a burned key
 // again.
 //
-// But the caller may have given the key back, and a later lease (reservation) may have given it to somebody else. So
-// provesBurned rejects a receipt that is older than the key's last known lease (see [receipts.NamesLastHolder]). If
-// the key was leased in a backup that was then restored, the burned row still has the id of that lease. Other burned
-// rows have the id 0.
+// But the caller may have given the key back before the loss, and somebody else may have received the key since. So
+// provesBurned rejects the receipt if the surviving state shows that the key may have changed hands.
+// [receipts.NamesLastHolder] has the rule, with examples.
 func (t *Tables) provesBurned(op *pb.CreateLink, tier *tier, pos uint64) bool {
 	state := t.tx.State
 	row := tier.holderAt(pos)

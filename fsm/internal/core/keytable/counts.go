@@ -59,8 +59,7 @@ func (tr *tier) countHandedOut(handedOut uint64) {
 // countEarlierBufferAsLost updates the statistics after a change of leader (a new raft term). For example, if
 // the previous leader still had 7,000 keys in memory, Lost rises by 7,000 and Buffered restarts at 0.
 //
-// A key space has one row for each key length, but keeps these statistics only in the row of its shortest
-// keys. tr must hold that row.
+// tr must be the key space's first tier (its shortest keys), whose row has these statistics for all key lengths.
 func (tr *tier) countEarlierBufferAsLost() {
 	// The callers go on to change the counts, so the row must be written even if the term is the same.
 	tr.dirty = true

@@ -273,13 +273,12 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 // ProtectIfNew turns on WritersNeedReceipt for the default key space of a new cluster. With that setting, a
 // caller with the role write needs a key's receipt to create a link under the key.
 //
-// Other key spaces get the setting when they are created. The default key space cannot, because it is created
-// together with the cluster, which starts at version 1 of the log commands. That version lacks the setting. A new
-// cluster switches from version 1 straight to cmdset.WritersReceipts or later, and ProtectIfNew runs at that
-// switch.
+// Other key spaces get the setting when they are created. But the default key space is created while the cluster
+// still uses version 1 of the log commands, which lacks the setting. So ProtectIfNew runs later, when the cluster
+// moves from version 1 straight to a version that has the setting (cmdset.WritersReceipts or later).
 //
-// An old cluster can make the same switch when it is upgraded. So ProtectIfNew does nothing if the cluster has
-// ever reserved keys.
+// An old cluster can make the same move when it is upgraded, and must keep its settings. So ProtectIfNew does
+// nothing if the cluster has ever reserved keys.
 func (t *Tables) ProtectIfNew() {
 	if tiers := t.byName[spacerow.Default]; tiers != nil && t.tx.State.NextLease <= 1 {
 		lastOf(tiers).row.WritersNeedReceipt = true

@@ -19,8 +19,9 @@ import (
 // reserve keys for hundreds of requests. Taking those keys from the front avoids rewriting the table
 // unused_keys for each request.
 //
-// Unlike an ordinary cache, the front must be the same on all replicas. It affects the order of the writes to the
-// store, and the replicas compare a hash of those writes to detect divergence.
+// Unlike an ordinary cache, the front must be the same on all replicas. The front determines when unused_keys is
+// written. Replicas detect divergence by comparing a hash of their writes, and that hash depends on the order of
+// the writes.
 type front struct {
 	tier   *tier  // nil if there is no front
 	cursor uint64 // the cursor of tier when the front was opened

@@ -18,12 +18,13 @@ import (
 //
 // So after a gap, commands work differently:
 //
-//   - A lease marks keys as used, so that the final recovery discards enough keys, but no caller gets these keys.
-//     The recovery deletes the answer that is stored for retries, and no batch of voucher codes is recorded.
-//   - A lease first generates any keys that are missing. It also succeeds in a key space that is retired, and so
-//     normally issues no keys.
-//   - A command that creates a link or gives keys back names its keys. It is applied even if those keys now
-//     belong to a lease with a different id.
+//   - A lease still marks keys as used, so that the final recovery discards enough keys. But these may not be the
+//     keys that the lease got originally, so no caller may receive them. No batch of voucher codes is recorded, and
+//     the recovery deletes the answer that is stored for retries.
+//   - A lease generates more keys if too few are ready, and succeeds even if its key space is retired (closed to
+//     new leases).
+//   - A command that creates a link or gives keys back is applied even if its keys now belong to a lease with a
+//     different id.
 //
 // Two kinds of entries must never be skipped, because a repair cannot make up for them: an entry that creates a
 // key space, and an entry that forbids all keys below some number (a floor). So the state machine starts to flush

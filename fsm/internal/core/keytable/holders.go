@@ -114,16 +114,15 @@ func (r *holderReader) rowAt(tierID uint32, pos uint64) (_ *pb.Used, err error) 
 	return r.row, err
 }
 
-// mayHideLease reports whether restoring a backup may have erased the record of a key's lease (reservation). row is
-// the key's current row of used_keys, or nil, and leasedAt is the log index of the lease.
+// mayHideLease reports whether restoring a backup may have erased a key's lease (reservation). row is the key's
+// current row of used_keys, or nil, and leasedAt is the log index of the lease.
 //
-// When a caller retries a request for keys, it gets the same keys again, unless it has given one of them back.
-// WasReturned normally concludes that a key was given back if the key's lease is no longer recorded. If mayHideLease
-// reports true, WasReturned does not draw that conclusion.
+// WasReturned calls mayHideLease for a key whose lease is no longer recorded. Normally the lease is gone because
+// the client gave the key back, and a retry of the client's request for keys is then refused. But if a restore
+// erased the lease, the client still holds the key, and the retry should get the same keys again.
 //
-// When in doubt, mayHideLease reports true. At worst, the retry then receives a key that the caller had given back.
-// That causes no duplicate, because mayHideLease reports true only for burned keys, which kgs never gives to another
-// caller.
+// When in doubt, mayHideLease reports true, so a retry may get a key that the client gave back. That causes no
+// duplicate: the result is true only for burned keys, which kgs never gives to another client.
 func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 	if row.GetPurpose() != schema.PurposeBurned {
 		return false
@@ -133,18 +132,16 @@ func mayHideLease(row *pb.Used, leasedAt uint64, state *pb.ClusterState) bool {
 		return true
 	}
 
-	// The key is burned, and the table held_keys, where a restore saves leases, has no lease for it. If
-	// state.Recoveries has no record that is newer than the lease, no restore has erased the lease, so the caller
-	// gave the key back. Otherwise there are two explanations:
+	// The key is burned, and its lease is gone, even from the table held_keys. Either the client gave the key back,
+	// or a restore erased the lease without saving it in held_keys. state.Recoveries lists all such restores, and
+	// also all recoveries from a surviving node. So the client must have given the key back in two cases:
 	//
-	//   - A restore erased the lease. Every restore that does not save the leases is recorded in state.Recoveries.
-	//   - The caller gave the key back, and the key was burned afterwards. That is certain if a recovery from a
-	//     surviving node burned the key, because a recovery never burns a key that is still leased.
+	//   - state.Recoveries lists nothing that happened after the lease.
+	//   - A recovery burned the key. A recovery never burns a key that is still leased.
 	//
-	// state.Recoveries records both restores and recoveries, so tell them apart by the log index in the burned
-	// row. A recovery writes its own index there, whereas a restore's rows normally have an earlier index than
-	// the restore. If such a row does have the restore's index, the key counts as given back, and the caller's
-	// retry is refused.
+	// The second case shows in row.Index, which then equals the log index of an item in state.Recoveries. A row
+	// that a restore burned normally has an earlier index than the restore itself. If the two are equal, the
+	// restore is mistaken for a recovery, and the client's retry is refused.
 	byRecovery := slices.ContainsFunc(state.Recoveries, func(r *pb.Recovery) bool { return r.Index == row.Index })
 	return leasedAt < lostlog.LastRecovery(state) && !byRecovery
 }

@@ -10,10 +10,9 @@ import (
 // The caller passes the cluster's state and the rows of all existing key spaces. Preview writes nothing, so
 // any goroutine may call it.
 //
-// A new key space skips its first keys if the cluster has lost log entries, or if the admin asks for that with a
-// floor. The returned row counts the skipped keys as used. But Create may mark more keys as used, which Preview
-// cannot see because it reads no tables: keys that are already names of links, and keys that the other side of a
-// split brain may have issued.
+// The row may show fewer used keys than Create would. It does count the keys that a new key space skips at its
+// start, after a loss of log entries or at the admin's request (a floor). But Preview reads no tables, so it misses
+// keys that are already names of links, and keys that the other side of a split brain may have issued.
 func Preview(state *pb.ClusterState, rows []*pb.Keyspace, op *pb.CreateKeyspace) (*pb.Result, error) {
 	t, err := readOnly(state, rows)
 	if err != nil {

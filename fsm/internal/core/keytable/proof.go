@@ -20,17 +20,16 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof verifies the receipt in signed, and returns nil if the receipt is invalid. A receipt is a signed list
-// of issued keys, which a client presents to create links under those keys. owner is that client's name. The
-// signature may be from the cluster's current secret, or from one of the earlier secrets that it used before a
-// loss of writes.
+// OpenProof verifies a receipt, the signed list of issued keys that a client presents to create links under those
+// keys. It returns nil if the receipt is invalid. The signature may be from the cluster's current secret, or from
+// an earlier secret that the cluster used before a loss of writes.
 //
-// Normally any client may present a receipt, even one that was issued to somebody else. The exception is a
-// receipt from [receipts.Receipt.SealFor], which is valid only for the client that it was signed for.
+// owner is the name of the client that presents the receipt. Most receipts are valid for any client, but one from
+// [receipts.Receipt.SealFor] is valid only for the client that it was signed for.
 //
-// A Proof can sign short receipts for some of the keys. It signs them with the secret that verified the
-// original, so they permit no more than the original does. For example, a receipt under an earlier secret
-// permits links, but cannot give keys back.
+// The Proof signs its short receipts (see [Proof.For]) with the same secret as the original, so they permit no more
+// than the original does. For example, a receipt under an earlier secret lets a client create links, but not give
+// keys back.
 func (s *Spaces) OpenProof(owner string, current []byte, earlier []*pb.EarlierSecret, signed []byte) *Proof {
 	receipt, secret := receipts.OpenWithAny(owner, current, earlier, signed)
 	if secret == nil {

@@ -113,12 +113,12 @@ func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return s.blocklists[perm]
 }
 
-// Obstacles returns the rows of the key spaces that may keep a key space from growing to keys that are one
-// character longer. A key space is an obstacle if one of the longer keys could also be one of its own keys. last
-// is the growing key space's row with the longest keys.
+// Obstacles returns the rows of the key spaces that may keep a given key space from growing. Pass the given key
+// space's row with the longest keys. Growth adds keys that are one character longer, and another key space is an
+// obstacle if its keys could overlap with those.
 //
-// Not every such overlap forbids growth, because a Standalone key space may share keys with others. So the caller
-// must still check each row. The result is cached, so the caller must not modify it.
+// The caller must still check each row, because overlap with a Standalone key space is allowed. The result is
+// cached, so the caller must not modify it.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++

@@ -34,10 +34,13 @@ func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.all
 // LeaseCodes reserves up to count voucher codes for one batch, and marks them as used. If too few unused
 // codes are ready, it generates more first. The key space must exist.
 //
-// Every code has a number, and LeaseCodes returns ranges of these numbers in two forms. For example, it
-// reserves the codes 100 to 199, but code 150 contains a blocked word. The result's Grants list only the
-// codes to issue: 100 to 149, and 151 to 199. spans, which is stored with the batch, saves space by ignoring
-// that gap: 100 to 199. Both forms leave out codes that an admin has excluded.
+// Every code has a number, and LeaseCodes returns the ranges of reserved numbers in two forms. For example, it
+// reserves 100 to 199, but code 150 contains a blocked word:
+//
+//   - The result's Grants are the codes to issue: 100 to 149, and 151 to 199.
+//   - spans is a more compact form to store with the batch. It includes codes with blocked words: 100 to 199.
+//
+// Neither form includes codes that an admin has excluded.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	if refused := t.refuseIssuing(op.Keyspace); refused != nil {
 		return refused, nil

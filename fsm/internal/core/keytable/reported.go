@@ -24,9 +24,8 @@ import (
 //   - A key that is free, or was returned and is waiting to become free, is burned when the report arrives.
 //   - A key that this cluster has already reserved or issued is burned if the leader or a caller gives it
 //     back.
-//   - A key may have a length that this cluster is not ready to issue yet. Before the cluster issues keys of
-//     a new length, it checks which of them are already the names of links. The reported key is burned when
-//     that check ends.
+//   - A key of a length that this cluster is not ready to issue yet is burned just before that length becomes ready
+//     (see Tables.prepareTier).
 
 // Burn marks the keys in op as used for good, so that this cluster never issues them. After a split brain,
 // the side that lost sends these keys because it may have issued them already. Burn does not move the cursor,

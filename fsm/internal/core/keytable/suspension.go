@@ -67,13 +67,13 @@ func (s *Spaces) BeganSmall(name string) bool {
 	return tiers != nil && tiers[0].Perm.Size() < disaster.LargeKeyspace
 }
 
-// staysUsed reports whether the key numbered pos is marked as used, and can never become unused again. If an
-// admin lists such a key as being in use, Exclude need not write a row to excluded_keys for it.
+// staysUsed reports whether the key numbered pos is marked as used, and can never become unused again. kgs cannot
+// issue such a key again, so Exclude saves itself a row in excluded_keys when an admin lists the key as in use.
 //
-// There is one exception: staysUsed returns false for a key that was burned only as a safety margin, by a
-// recovery or at the start of a new tier. Such a key stays used in this cluster, but it still needs the row in
-// case of a split brain. The losing side of a split brain reports its excluded keys to the winning side, but not
-// its margins. So without the row, the winning side could issue the key.
+// The exception is a key that was burned only as a safety margin, by a recovery or at the start of a new tier.
+// staysUsed returns false for such a key, so that the key does get a row. The row matters if this cluster loses a
+// split brain: it then tells the winning side about its excluded keys, but not about its margins. Without the row,
+// the winning side could issue the key.
 func (tr *tier) staysUsed(pos uint64) bool {
 	// Only aliases are used above the high-water mark, and findExclusion handles those.
 	if pos >= tr.row.HighWaterMark {

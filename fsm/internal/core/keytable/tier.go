@@ -83,8 +83,8 @@ func (tr *tier) isClaimingAliases() bool { return tr.row.ClaimFrom != "" }
 // expect asserts that the key tables are consistent. If ok is false, it stops the state machine, because
 // continuing could issue a key twice.
 //
-// The other two arguments are for the error message, which has the form "positions 10 to 19 of NAME are FOUND".
-// The run gives the positions, and the last argument says what is wrong with them, such as "skipped before".
+// The other two arguments go into the error message. The last one says what is wrong with the positions in run. For
+// example, "skipped before" gives a message like: positions 10 to 19 of "orders" are skipped before.
 func (tr *tier) expect(ok bool, run keyspace.Run, found string) {
 	if !ok {
 		tr.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",

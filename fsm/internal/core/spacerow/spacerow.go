@@ -65,9 +65,9 @@ func ClaimStart(row *pb.Keyspace) string {
 // because a user can choose any key for a link. For example, kgs has generated the keys numbered 0 to 999
 // (row.HighWaterMark is 1,000), and a user chooses the key numbered 5,000. ClaimedAhead then returns 1.
 //
-// kgs skips these keys when it issues keys. So callers need the count to estimate how many key numbers a request
-// will use up. A key stays in the count even if a restore later removes its link, because the restore keeps the
-// key marked as used.
+// kgs skips these keys when it issues keys, so with 30 of them, issuing 1,000 keys can use up 1,030 numbers.
+// Callers need the count for such estimates. A key stays in the count even if a restore later removes its link,
+// because the restore keeps the key marked as used.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	// Each position below the high-water mark is unused or used, so any more must lie above it.
 	inTables := row.GetUnused() + row.GetUsed()
