@@ -32,12 +32,12 @@ func (d *rpcDeadlines) add(deadline time.Time) {
 }
 
 // forLeader returns the deadline that the leader gets for an RPC. One RPC carries the requests of several callers,
-// each with its own deadline. If the leader answers without waiting, it gets the latest of these deadlines.
+// each with its own deadline. If the RPC forbids the leader to wait for keys, the leader gets the latest of these
+// deadlines.
 //
-// If the leader may wait for keys, it gets slightly less than the earliest deadline, so that its answer reaches
-// every caller in time. A caller that got no answer would have to report "outcome unknown" instead of a clear
-// refusal. For example, if two callers have 1 s and 5 s left, the leader gets 0.9 s, which leaves 0.1 s for its
-// answer to travel.
+// If the RPC lets the leader wait, the leader gets slightly less than the earliest deadline. For example, if two
+// callers have 1 s and 5 s left, the leader gets 0.9 s, which leaves 0.1 s for its answer to travel. Even a refusal
+// then reaches every caller in time. A caller without an answer would have to report "outcome unknown".
 func (d *rpcDeadlines) forLeader() time.Time {
 	if d.wait == issuer.NoWait {
 		return d.last

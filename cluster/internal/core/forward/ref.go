@@ -132,9 +132,9 @@ func (c *attemptContext) Err() error {
 	}
 }
 
-// Value implements context.Context. It asks c.joined if that exists, to make child contexts of c cheaper.
-// When package context derives a child, it calls Value to find the context that owns the Done channel, which
-// is c.joined. If package context does not find that owner, it starts an extra goroutine to watch the
+// Value implements context.Context. Once Done has created c.joined, Value delegates to it, which saves a goroutine
+// for each child context of c. The reason is that context.WithCancel calls the parent's Value to find the context
+// that owns the Done channel, here c.joined. If that lookup fails, WithCancel starts a goroutine to watch the
 // channel.
 func (c *attemptContext) Value(key any) any {
 	c.mu.Lock()

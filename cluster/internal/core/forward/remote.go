@@ -95,11 +95,12 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]    // for calls that got failure.ErrWouldWait; the leader waits
 }
 
-// newRPCQueue starts a queue that combines calls into RPCs, and runs until ctx ends.
+// newRPCQueue starts a queue that combines calls into RPCs, and runs until ctx ends. The queue uses three
+// callbacks:
 //
-//   - size returns how much a call counts toward limits.Count and limits.Bytes, the limits of one RPC.
+//   - size returns a call's number of items and bytes. One RPC is limited to limits.Count and limits.Bytes.
 //   - send makes one RPC, and returns once its calls are answered.
-//   - isQuick reports whether RPCs are so fast that calls should wait for the current RPC to end, and share
+//   - isQuick reports whether RPCs are currently fast. If so, new calls wait for the current RPC to end, and share
 //     the next one. Otherwise several RPCs can be in flight.
 func newRPCQueue[T any](
 	ctx context.Context,

@@ -75,10 +75,12 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 	}
 }
 
-// spaceOf returns the key space from which the command needs keys, so that the command can wait in that key
-// space's queue. A new short link may get its key space from the settings of its domain, and this node's copy
-// of those settings may be out of date. A wrong result affects only the queueing, because the leader
-// determines the key space again.
+// spaceOf returns the key space from which the command needs keys, so that the command can wait in that key space's
+// queue.
+//
+// The result can be wrong for a new short link, whose key space may depend on the settings of its domain: this
+// node's copy of the settings may be out of date. The command then merely waits in the wrong queue, because the
+// leader determines the key space again.
 func (c Config) spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace

@@ -111,8 +111,9 @@ func (c *keyCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	return rpc.ErrNoAnswer
 }
 
-// sendKeyCalls sends the calls to the leader in one RPC, and answers each call. It merges consecutive calls
-// for the same key space into one request, which the leader grants in full or not at all.
+// sendKeyCalls fetches the keys for several waiting callers with one RPC to the leader, and answers each caller.
+// Within the RPC, consecutive calls for the same key space are merged: calls for 3 and 4 keys become one request
+// for 7, which the leader grants in full or not at all.
 //
 // A merged request can fail although some of its calls would succeed alone, for example if the key space has
 // few keys left, or if one caller's token was revoked. So if the leader permanently refuses a merged request,

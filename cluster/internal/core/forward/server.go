@@ -77,12 +77,12 @@ func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
 	return &clusterpb.ProposeAnswer{Result: answer.Result}
 }
 
-// Take answers a batch of key requests that another node has sent in one RPC. A key request is normally
-// answered from the keys that this node holds in memory. If there are too few, it waits for new keys in its
-// own goroutine, so that the key requests do not block each other.
+// Take answers a batch of key requests that another node has sent in one RPC. It normally serves them from the keys
+// that this node holds in memory. A request that finds too few keys waits for a refill in its own goroutine, so
+// that the other requests can get their keys meanwhile.
 //
-// If the RPC has AtOnce set, a key request that would have to wait gets the answer Later instead. The other
-// node then resends that key request in an RPC without AtOnce.
+// If the RPC has the flag AtOnce, such a request does not wait. Take sets the flag Later in its answer instead, and
+// the other node resends the request in an RPC without AtOnce.
 func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
 	defer endSpans()

@@ -19,13 +19,12 @@ import (
 // the risks of a release, and the rules against them:
 //
 //   - A client could take the key from the buffer during the release. So the leader removes the key from the buffer
-//     first, and puts it back only if the release has definitely failed. (If a client has taken the key before
-//     that, the key stays used. The alias is then refused, because the state machine accepts an alias only if the
-//     key is unused.)
-//   - A client could falsely claim the key. Besides choosing an alias, a client may create a link under a key that
-//     kgs issued to it earlier (TakenKey). Suppose that a client makes that claim for "summer" while the release is
-//     pending. The key still looks used, so the state machine would create the link, and the release would then
-//     free the link's key. The leader knows that it gave the key to nobody, and so refuses the request.
+//     first, and puts it back only if the release has definitely failed. (If a client already took the key, there
+//     is no release, and the state machine refuses the alias.)
+//   - A client may create a link under a key that kgs issued to it earlier (TakenKey), and could falsely claim
+//     "summer" as such a key. Until the release is applied, the key looks issued, so the state machine would create
+//     the link. The release would then free a key that is in use. So the leader, which knows that it gave the key
+//     to nobody, refuses the claim.
 //   - The release could be outdated by the time it is applied. So it carries the id of the reservation that it
 //     undoes. The state machine frees the key only if the key still belongs to that reservation, and the
 //     reservation was made in the current raft term.
@@ -42,8 +41,9 @@ const leaseWait = time.Second
 // would refuse it as an alias. ReleaseAliases therefore takes each such key out of its buffer, and marks the key as
 // unused again.
 //
-// The caller then submits the links to the raft log, and must call done afterwards, even after an error. Until done
-// is called, the affected buffers are not refilled. So the caller must not wait for keys in the meantime.
+// The caller must submit the links to the raft log, and then call the returned function done. It must call done
+// even after an error. Until then, the buffers that gave up a key are not refilled, so the caller must not wait for
+// a refill.
 func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait WaitMode) (done func(), err error) {
 	locked := map[string]*keybuf.Buffer{}
 	done = func() { unlockBuffers(locked) }

@@ -50,14 +50,15 @@
 //
 // # Keys that stay in the buffer
 //
-// A leader that shuts down, hands over leadership, or is replaced while it still runs returns its buffered
-// keys. But if a leader loses its leadership and then wins the next election itself, its buffered keys are
-// lost. The metric kgs_keys_lost_total counts the keys that were left in the buffers of former leaders. It does
-// not count a key that was wasted after it left the buffer, for example because the response never reached the
-// caller.
+// A leader that shuts down, hands over leadership, or is replaced while it still runs gives back its buffered keys.
+// After an unplanned loss of leadership, a node does that only through a different leader. So if the node wins the
+// next election itself, those keys are lost.
 //
-// If the alias of a new link happens to be in the buffer, the leader returns only that key, and the link gets
-// it.
+// The metric kgs_keys_lost_total counts the keys that were left in the buffers of former leaders. It does not count
+// a key that was wasted after it left the buffer, for example because the response never reached the caller.
+//
+// If the alias (chosen name) of a new link happens to equal a buffered key, the leader gives back only that key,
+// and the link gets it.
 //
 // # Locks
 //

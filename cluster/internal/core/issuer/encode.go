@@ -6,12 +6,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder for one tier of a key space. A tier is all keys of one length. Every key has a
-// number, and the encoder computes the key from that number, using the mapping perm. tierID is the tier's id, or 0
-// for the first tier.
+// encoder returns the encoder for one tier of a key space, that is, for all its keys of one length. Every key has a
+// number, and the encoder computes the key from that number with the permutation perm. tierID is the tier's id, or
+// 0 for the first tier.
 //
-// Creating an encoder is slow, so the most recent one is cached. The cache helps key requests with an idempotency
-// key. These requests bypass the buffer of precomputed keys, so each of them needs an encoder.
+// Creating an encoder is slow, so the most recent one is cached. That matters for requests with an idempotency key:
+// they bypass the leader's buffer of ready keys, so their keys are computed anew for each request.
 func (is *Issuer) encoder(space string, tierID uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	cached := is.cachedEncoder.Load()
 	if cached != nil && cached.Perm == perm && cached.Space == tierID {

@@ -14,12 +14,11 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	// Unusable is how many of the remaining keys must never be issued, because they contain a blocked word or an
-	// admin has excluded them. If the key space has keys of several lengths, only the longest keys count, whether
-	// or not they are generated yet.
+	// Unusable is how many of the key space's remaining keys must never be issued, because they contain a blocked
+	// word or an admin has excluded them. It includes keys that are not yet generated (added to the table
+	// unused_keys). If the key space has keys of several lengths, it covers only the longest keys.
 	//
-	// The state machine reports this number when it refuses a command for lack of keys. Unusable is 0 if the
-	// refusal has no such number.
+	// The number comes from the state machine's refusal of the lease, and is 0 if the refusal has none.
 	Unusable uint64
 }
 
@@ -28,14 +27,14 @@ func (d Demand) usable(newest *pb.Keyspace) uint64 {
 	return newest.Unused - min(newest.Unused, d.Unusable)
 }
 
-// Generate adds keys to the state machine's table unused_keys, after a request found too few keys there. Some
-// requests take their keys straight from that table instead of from the leader's buffer, for example requests with
-// an idempotency key. After Generate, the caller retries the request. The retry can fail again, because other
-// requests may take the new keys first.
+// Generate adds keys to the state machine's table unused_keys, after a request found too few keys there. It is for
+// requests that take their keys straight from that table instead of from the leader's buffer, such as those with an
+// idempotency key. The caller then retries the request. The retry can fail again, because other requests may take
+// the new keys first.
 //
-// If the key space is nearly used up and cannot grow to longer keys, too few keys can be generated. Generate then
-// moves the keys in the leader's buffer back to the table, provided that they make up the difference. If they do
-// not, it leaves them in the buffer, and returns fsm.ErrKeyspaceExhausted.
+// If the key space is nearly used up and cannot grow to longer keys, the table may still have too few keys. If the
+// table and the leader's buffer together have enough, Generate moves the buffered keys back to the table. Otherwise
+// it returns fsm.ErrKeyspaceExhausted, and the buffer keeps its keys.
 func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 	_, err := is.generateFor(ctx, demand, needAll)
 	// Only the leader's own entry is in doubt. The caller's request had no effect.

@@ -17,9 +17,8 @@ const lostDelay = time.Second
 // still in a leader's buffer when that leader's term ended. Every new leader runs CountLost. It returns when
 // all key spaces are up to date, or when ctx ends.
 //
-// The state machine counts a key space's lost keys as soon as the new leader reserves or gives back keys of that
-// key space. In an idle key space, the leader does neither. So CountLost triggers the count with a command that
-// gives back zero keys.
+// The state machine counts a key space's lost keys when it applies the new leader's first command that reserves or
+// gives back keys there. An idle key space gets no such command. So CountLost sends one that gives back zero keys.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for {
 		cancelable.Sleep(ctx, lostDelay)
@@ -39,9 +38,9 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases updates the statistics of lost keys, which are the keys that an earlier leader left in
-// its buffers. For each key space that still shows such keys as buffered, it proposes a command that gives
-// back zero keys. The command frees nothing, but makes the state machine notice the change of leader.
+// proposeEmptyReleases makes the state machine count the keys in an earlier leader's buffers as lost. The state
+// machine does that only when the new leader reserves or gives back keys. So for each key space that still shows
+// the old keys as buffered, proposeEmptyReleases proposes a command that gives back zero keys.
 //
 // allCounted is true if no key space needed such a command.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {

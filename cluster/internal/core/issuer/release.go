@@ -16,11 +16,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// Enter reports whether the caller may propose commands and borrow buffered keys for new links. It reports
-// false while the leader is paused, for example during a leadership transfer.
+// Enter registers a caller that is about to propose commands, and may borrow buffered keys for new links. While the
+// leader is paused, for example during a leadership transfer, Enter reports false, and the caller must do neither.
 //
-// If Enter reports true, the caller must give back the keys that it did not use, and then call Leave.
-// Release waits up to borrowersTimeout for all callers to leave before it empties the buffers.
+// Otherwise the caller must call Leave when it has finished and put back any keys that its links did not use.
+// Release waits up to borrowersTimeout for that before it empties the buffers.
 func (is *Issuer) Enter() bool {
 	// Count first. Then either Release waits for this caller, or the caller sees the pause.
 	is.borrowers.Add(1)
@@ -222,10 +222,9 @@ func releaseCommand(op *pb.Release) *pb.Command {
 // back the keys that they did not use, and then for refills in progress. Both waits have a timeout. The
 // caller must first stop new requests and refills by pausing the leader.
 //
-// Call Quiesce before a leadership transfer. The leader can give back only the keys that are in its buffers, so a
-// key that is still on its way there would be wasted. Quiesce itself gives nothing back. Normally Release does
-// that, but a leader with a slow disk may skip Release, and send the keys to the next leader instead (see
-// Leftovers).
+// Call Quiesce before a leadership transfer. The leader then gives back the keys that are in its buffers, so any
+// key that arrived later would be wasted. Quiesce only waits. The keys are given back by Release or, if the
+// leader's disk is too slow for that, through the next leader (see Leftovers).
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
 

@@ -96,10 +96,9 @@ type termCount struct{ term, keys uint64 }
 
 // New returns a closed buffer; call Open before using it.
 //
-// The buffer's target is the number of keys that it tries to hold. The target starts at minKeys, and follows
-// demand up to maxKeys. Whenever a request has to wait for keys, the target rises to at least initial. For
-// example, with minKeys = 100 and initial = 1000, the first request that waits raises it from 100 to 1000 or
-// more.
+// The buffer's target is the number of keys that it tries to hold. The target starts at minKeys, and follows demand
+// up to maxKeys. The parameter initial lets a buffer start small and grow quickly: when a request has to wait for
+// keys, the target rises at once to at least that number.
 func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	// A crash loses the buffered keys, so a buffer holds only a share of its key space. Even the
 	// smallest key space, with half a million keys, allows a buffer of 5,000.
@@ -119,12 +118,12 @@ func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit copies the statistics and b.known, but no keys, from the buffer that b replaces. old may be nil. The
-// leader replaces a buffer after its key space got longer keys or was restored from a backup.
+// Inherit prepares b to replace the buffer old, which may be nil. The leader replaces a buffer after its key space
+// got longer keys or was restored from a backup. Inherit copies no keys, only the statistics and the field known.
 //
-// b.known is the last log entry that is known to have reserved keys for b. If a client asks for a link under a
-// key that a later entry reserved, the client must have guessed the key, and is refused. So if b.known were reset,
-// every key that the old buffer handed out in this term would look guessed.
+// That field identifies the last log entry that is known to have reserved keys for the buffer. A key that a later
+// entry reserved for it counts as guessed, and cannot be used for a link. So without the field, clients could not
+// use the keys that the old buffer handed out in this term.
 func (b *Buffer) Inherit(old *Buffer) {
 	if old == nil {
 		return
@@ -222,8 +221,9 @@ type drained struct {
 	chunks chunks
 }
 
-// Drain closes and empties the buffer while the node still leads, for example before a leadership transfer.
-// It returns the keys that were left, and the number of handed-out keys that the log does not know about yet.
+// Drain closes and empties the buffer while the node still leads, for example before a leadership transfer. It
+// returns the keys that were left. For the statistics, it also returns how many keys the buffer has handed out
+// since the leader last wrote that count to the log.
 //
 // The caller must write both results to the log in a Release command, which makes the remaining keys unused
 // again. If that command definitely never reached the log, Undrain can put the keys back.

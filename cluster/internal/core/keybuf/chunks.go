@@ -109,8 +109,8 @@ const (
 // findConsecutive looks for n keys with consecutive numbers, and returns the index of the chunk where they
 // begin. Such keys keep the client's receipt short, because a receipt lists the keys as ranges of numbers.
 //
-// The search begins at cs[start], and gives up after a limited number of chunks or when the key length
-// changes. In that case, the result is the unchanged index start.
+// The search begins at cs[start], and gives up after a limited number of chunks or when the key length changes. If
+// it finds no such keys, findConsecutive returns the index at which it began.
 func (cs chunks) findConsecutive(start, n int) int {
 	end := min(len(cs), start+searchChunks+searchPerKey*n)
 

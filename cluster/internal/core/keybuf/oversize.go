@@ -28,12 +28,12 @@ func (b *Buffer) RecordOversizeForClient(lease OversizeLease) {
 	}
 }
 
-// RecordOversizeForPeer counts the keys of a lease as handed out. It is for another node's request that was too
-// large for the buffer, and so got a lease (a reservation of keys) of its own.
+// RecordOversizeForPeer counts keys as handed out to another node. That node's request was too large for the
+// buffer, and so got a lease (a reservation of keys) of its own.
 //
-// This node cannot tell whether its response arrived, so it also marks the keys as unconfirmed. The mark affects
-// only the statistics, and only if this node loses leadership before it writes the count to the log. The
-// unconfirmed keys then show up as lost instead of issued.
+// The leader cannot tell whether its response arrived, so it also counts the keys as unconfirmed. That matters only
+// if the leader loses leadership before it writes its next count to the log. The statistics then show the keys as
+// lost instead of issued.
 func (b *Buffer) RecordOversizeForPeer(lease OversizeLease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,15 +59,14 @@ func (b *Buffer) RecordOversizeForLoan(loan *Loan, lease OversizeLease) {
 	}
 }
 
-// countOversize counts the keys of an oversize lease as handed out. Such a lease reserves keys for a single request
-// that is too large for the buffer. countOversize also wakes the goroutine that writes the count to the log. The
-// caller holds the lock.
+// countOversize counts keys as handed out although they bypassed the buffer, because their request was too large
+// for it. It also wakes the goroutine that writes the count to the log. The caller holds the lock.
 //
-// lent is how many of the lease's keys were picked for new links that are still pending. These keys are not counted
-// yet, because they come back if the links are refused.
+// The parameter lent is the number of keys to leave out of the count. These keys were picked for new links, and
+// come back if the links are refused.
 //
-// The buffer normally grows with the demand for keys. An oversize lease does not count as demand, because one huge
-// request should not make the buffer grow.
+// Unlike countHandedOut, countOversize does not add to the measured demand, because one huge request should not
+// make the buffer grow.
 func (b *Buffer) countOversize(lease OversizeLease, lent uint64) {
 	handedOut := lease.Positions - min(lease.Positions, lent)
 	b.handedOut += handedOut

@@ -31,8 +31,8 @@ const (
 //   - handedOut is how many keys the buffer has handed out since its last report, for the cluster's
 //     statistics. It is 0 if the next report can wait.
 //
-// NextRefill reports each handed-out key only once. So if the caller knows that handedOut did not reach the
-// log, it must pass handedOut to Unreport.
+// NextRefill resets the count when it returns it in handedOut. So if the caller knows that the count did not reach
+// the log, it must call Unreport, which adds the count to the next report.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,11 +96,9 @@ func (b *Buffer) measureDemand(now time.Time) {
 	b.measuredAt = now
 }
 
-// missingKeys returns how many more keys the leader should reserve now to refill the buffer. hasEnough reports
-// whether the buffer can do without more keys for the moment. The caller holds the lock.
-//
-// count can be 0 even if hasEnough is false, for example if the buffer is empty but there are no keys left to
-// reserve.
+// missingKeys decides whether the buffer needs a refill now. hasEnough is true if it does not. Otherwise count is
+// how many more keys the leader should reserve. That can still be 0, for example if the buffer is empty but the key
+// space has no keys left. The caller holds the lock.
 func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 	if b.isExhausted() {
 		return 0, b.available > 0
@@ -108,9 +106,9 @@ func (b *Buffer) missingKeys() (count int, hasEnough bool) {
 
 	belowTarget := max(b.target-b.available-b.onLoan, 0)
 
-	// Make sure that the largest waiting request (unmetRequest) can be served, even if the buffer's target
-	// size has dropped since. All keys of a request must have the same length, so compare the request with
-	// the most keys that the buffer has of any one length.
+	// The refill must cover the largest waiting request (unmetRequest), even if the buffer's target size was
+	// lowered while that request waited. All keys of a request must have the same length, so count only the keys of
+	// the most plentiful length.
 	_, mostOfOneTier := b.chunks.findTier(b.unmetRequest)
 	if mostOfOneTier < b.unmetRequest {
 		// Lease enough for two requests of that size, so that the next one need not wait.
@@ -151,9 +149,9 @@ func (b *Buffer) Unreport(handedOut uint64) {
 // requestRefill signals that a refill may be due.
 func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
-// Add computes the keys of a lease and adds them to the buffer. lease is the lease's id, and runs are the
-// ranges of key numbers that it reserved. encoder must be the one for the lease's key length. Add drops keys
-// that are reserved words or contain a blocked word.
+// Add computes the keys that a lease (a log entry) has reserved, and adds them to the buffer. It drops keys that
+// equal a route of the HTTP server or contain a blocked word. The parameter lease is the lease's id, and runs lists
+// the ranges of key numbers that it reserved. The encoder must match the length of these keys.
 //
 // Add works in batches, and requests can take the keys of each batch as soon as it is done. If the term ends
 // before the last batch, Add drops the remaining keys and reports false.

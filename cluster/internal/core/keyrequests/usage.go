@@ -207,15 +207,13 @@ func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
 		return 0
 	}
 
-	// Estimate the number of unreported keys in two ways. Neither estimate is ever too low, so use the smaller.
+	// Estimate the number of unreported keys in two ways. Each estimate can be too high, but never too low, so use
+	// the smaller one.
 	//
-	// sinceReport compares how many keys were handed out in this term. If the leader has counted 500 and the
-	// state machine 400, then 100 are unreported. This estimate is too high if the state machine began counting
-	// in the middle of the term.
-	//
-	// gone compares how many keys are in the leader's buffer. If the state machine counts 900 but the buffer
-	// has only 800, then 100 are unreported. This estimate is too high while newly reserved keys are still on
-	// their way into the buffer.
+	//   - sinceReport: if the leader has handed out 500 keys in this term and the state machine knows of 400, then
+	//     100 are unreported. This is too high if the state machine began counting in the middle of the term.
+	//   - gone: if the state machine counts 900 keys as buffered but the leader's buffer has only 800, then 100 are
+	//     unreported. This is too high while newly reserved keys are still on their way into the buffer.
 	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
 	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)
