@@ -32,11 +32,13 @@ type round struct {
 	err   error
 }
 
-// Do returns a read index, the log index that a linearizable read must wait for. The index comes from a call
-// of ask that started after Do was called. If ctx ends first, Do returns failure.ErrNoLeader.
+// Do returns a read index, the log index that a linearizable read must wait for. The ask function fetches such an
+// index. Do only returns an index whose fetch began after Do was called. If ctx ends first, Do returns
+// failure.ErrNoLeader.
 //
-// Concurrent callers share one call of ask, and any caller's ask may be the one that runs. So all callers
-// must pass equivalent functions, and ask must have its own timeout instead of using a caller's context.
+// Concurrent callers share one fetch, which may run the ask function of any caller. So all callers must pass
+// equivalent functions. For the same reason, the function must have its own timeout instead of using one caller's
+// context.
 func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
 	joined := r.join(ask)
 	select {

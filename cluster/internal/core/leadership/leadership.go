@@ -147,10 +147,9 @@ func (l *Leadership) Restart(term uint64) {
 // Resign makes an unhealthy leader stop serving right away, without waiting for raft, which may hang. The
 // node does not serve again in this term.
 //
-// Resign stops the leader's work by calling Restart. Normally Restart then appends an empty log entry in order to
-// serve again, but Resign suppresses that entry by setting resignedTerm. If the entry reached no other node, the
-// unhealthy node would have the most up-to-date log. Raft's elections favor such a log, so the unhealthy node could
-// be elected again.
+// Resign stops the leader's work by calling Restart, but first sets resignedTerm, so that Restart does not append
+// its usual empty log entry. That entry could get the unhealthy node elected again: if no other node received the
+// entry, this node would have the most up-to-date log, which raft's elections favor.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resignedTerm.Store(term)

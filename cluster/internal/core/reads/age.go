@@ -111,9 +111,9 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApp
 	f.pendingAt = previousAppend
 }
 
-// ObserveAppend uses an incoming AppendEntries request to update Age, the estimate of how far this node lags
-// behind the leader. The transport must call it before raft gets the request, except for heartbeats. Requests
-// from earlier terms are ignored, because raft will reject them.
+// ObserveAppend uses an incoming AppendEntries request to update Age, the estimate of how far this node lags behind
+// the leader. The transport must call ObserveAppend for every such request that is not a heartbeat, before it
+// passes the request to raft. Requests from earlier terms are ignored, because raft will reject them.
 func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	if req.Term >= r.cfg.Raft.CurrentTerm() {
 		r.fresh.observe(req, time.Now(), r.hasApplied)
@@ -131,9 +131,9 @@ func (r *Reader) hasApplied(index uint64) bool {
 	return err == nil && r.cfg.Machine.Applied() >= commandIndex
 }
 
-// StepDown lets a former leader know how out of date its state may be (see Age). Call it when this node stops being
-// the leader. StepDown records the last time at which a majority followed this node. The state was complete at that
-// time, because no other leader can have committed anything before then.
+// StepDown must be called when this node stops being the leader, so that Age can tell how out of date the node's
+// state may be. Age then counts from the last time at which a majority followed this node. Until that time, no
+// other leader can have committed anything, so this node had missed no writes.
 //
 // Recording the current time instead could make stale data look fresh, because the node may have lost its majority
 // long ago. A leader normally steps down within a heartbeat timeout of losing its majority. But it steps down much

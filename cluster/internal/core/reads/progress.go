@@ -29,13 +29,14 @@ const (
 // (package datadir), but only a leader can tell it about the rest. So until the node has caught up:
 //
 //   - The node does not report itself as ready.
-//   - Local reads wait, and so do the checks of their access tokens. They stop waiting once the node has run for
-//     startTimeout (see AwaitStart).
-//   - The check of a write's access token waits too, but for as long as the request's deadline allows. On a new
-//     node, the token checks of reads also wait that long.
-//   - The node believes a peer that claims to have joined the cluster after the last change that the node knows
-//     of. The node may have missed the log entry that added the peer (package identity).
-//   - The node does not check its own row in the table of nodes (package membership).
+//   - Local reads, which do not ask the leader, wait. So do the checks of their access tokens. Both stop waiting
+//     once the node has run for startTimeout (see AwaitStart).
+//   - The check of a write's access token waits for as long as the request's deadline allows. So does the check of
+//     a read's token on a new node, which replays the log from the beginning and might accept a long-revoked token.
+//   - The node may have missed the log entry that added a peer. So it believes a peer that claims to have joined
+//     the cluster after the last change that the node knows of (package identity).
+//   - The node does not check or update what the cluster has recorded about it, such as its addresses (package
+//     membership).
 type Progress struct {
 	caughtUp     atomic.Bool
 	everCaughtUp atomic.Bool

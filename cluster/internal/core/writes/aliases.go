@@ -11,9 +11,9 @@ import (
 // leader's buffer. The state machine counts buffered keys as used, and would refuse the alias. So
 // releaseAliases takes these keys out of the buffer, and has them marked as unused again.
 //
-// To keep the keys from getting back into the buffer, refills are blocked until the caller calls done. The
-// caller must do so after proposing the commands. It must not call prepare in between, because prepare may
-// wait for a refill.
+// A refill could put the keys back into the buffer, so releaseAliases also blocks refills. The caller must propose
+// the commands, and then call the returned function to unblock refills. Calling Leader.prepare before that could
+// deadlock, because it may wait for a refill.
 func (l *Leader) releaseAliases(ctx context.Context, p *prepared, wait issuer.WaitMode) (done func()) {
 	var aliases []string
 	var indexes []int

@@ -12,9 +12,10 @@ import (
 // proposeExclusion proposes an ExcludeKeys command, which lists keys that must never be issued, and keeps
 // these keys out of the leader's buffer.
 //
-// If the buffer holds one of the keys, the leader empties the buffer first. It also delays refills until the
-// proposal has finished or timed out. A refill reserves its keys through a log entry, so the next refill
-// follows the command in the log. By then the state machine knows the excluded keys, and skips them.
+// If the buffer holds one of the keys, the leader empties the buffer first. A refill could bring the keys back, so
+// the leader also delays refills until the proposal has finished or timed out. That is enough even after a timeout:
+// a refill is a command too, and cannot overtake the exclusion on the way to the log. So the state machine applies
+// the exclusion first, and skips the excluded keys in the refill.
 func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.Answer {
 	op := cmd.GetExcludeKeys()
 

@@ -26,10 +26,12 @@ const (
 )
 
 // searchesURL predicts whether op will make the state machine search for an existing link with the same URL, which
-// is slow. A client can ask for that search, to reuse a link instead of creating a duplicate. op may be nil.
+// is slow. A client can ask for that search (FindIfExists), to reuse a link instead of creating a duplicate. op may
+// be nil.
 //
-// The prediction depends on policy. With keyAlways, every request for a search counts. With keyUnlessURLExists, a
-// request counts only if a quick check (mayExist) finds that a link with this URL may exist.
+// The first attempt at a command has the policy keyUnlessURLExists. searchesURL then predicts a search only if a
+// quick check (mayExist) finds that a link with this URL may exist. With the policy keyAlways, which only retries
+// use, searchesURL skips that check and assumes that such a link may exist.
 func (l *Leader) searchesURL(op *pb.CreateLink, policy keyPolicy) bool {
 	if !op.GetFindIfExists() || op.Alias != "" || op.TakenKey != "" {
 		return false
@@ -66,10 +68,11 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	// Look for proof that the key was never issued: it still waits in the leader's buffer (held), or it is a
 	// word that kgs never issues (blocked).
 	//
-	// This check misses keys that are on their way to the buffer, so the state machine checks for those. For
-	// example, the leader has reserved keys with log entries 50 and 60, but only the keys of entry 50 have
-	// reached the buffer. Then bufferedTo is 50. The command carries that number, and the state machine
-	// refuses any key of entry 60.
+	// Holds misses keys that the leader has reserved, but that have not reached the buffer yet. No client can have
+	// received those either, so the state machine must refuse them. For that, the command carries bufferedTo, the
+	// log index up to which reserved keys have reached the buffer. For example, log entries 50 and 60 reserved
+	// keys, but only the keys of entry 50 have arrived. Then bufferedTo is 50, and the state machine refuses any
+	// key of entry 60.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})

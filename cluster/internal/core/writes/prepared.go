@@ -147,13 +147,13 @@ func (p *prepared) mergeAnswers(accepted []propose.Answer) []propose.Answer {
 	return answers
 }
 
-// addLeaseJump replaces command i, which reserves keys for one client, by a copy that has the given jump value
-// and no access token.
+// addLeaseJump replaces command i, a Lease that reserves keys for one client, by a copy. The copy carries the
+// leader's jump number, and has no access token.
 //
-// jump is a random number that a leader normally draws anew when it is elected. When the state machine sees a
-// new value, it skips ahead in the key space's fixed sequence of keys by a random distance. This matters if
-// all nodes were reset to old copies of their data: without the skip, they would issue their latest keys again.
-// See fsm/internal/core/jump.
+// The jump number guards against duplicate keys. A key space issues its keys in a fixed sequence, so if all nodes
+// were reset to old copies of their data, they would issue their latest keys again. Therefore a leader normally
+// draws a new random jump number when it is elected. When the state machine sees a new number, it skips ahead in
+// the sequence by a random distance. See fsm/internal/core/jump.
 func (p *prepared) addLeaseJump(i int, jump uint64) {
 	cmd := p.original[i]
 	lease := cmd.GetLease()

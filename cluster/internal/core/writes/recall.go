@@ -12,13 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The leader refuses some commands before they reach the log, for example because no key is left. But the
-// refused command may be a retry of a command that succeeded, and a retry must get the same answer (promise
-// P5 in docs/testing). For example, a client creates a link that gets the key space's last key, misses the
-// response, and retries with the same idempotency key.
+// A retry of a successful command must get the same answer as the first attempt (promise P5 in docs/testing).
+// Normally the state machine sees to that. But the leader refuses some commands before they reach the log. For
+// example, a client creates a link that gets the key space's last key, misses the response, and retries with the
+// same idempotency key. The leader refuses the retry, because no key is left.
 //
-// So before the client's node passes such a refusal on, it looks for a stored answer in its own state
-// machine. The lookup needs no log entry, so it works even while the leader accepts no writes.
+// So before the node that the client is connected to passes such a refusal on, it looks for a stored answer in its
+// own state machine. The lookup needs no log entry, so it works even while the leader accepts no writes.
 
 // recallAnswers makes sure that a retry gets the same answer as an earlier attempt that reached the log. It
 // checks each command that was refused before reaching the log, or whose outcome is unknown. If the state
@@ -102,8 +102,9 @@ func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 const recallTimeout = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot apply new entries, for example because its disk is
-// completely full. If a command is a retry, and the state machine has stored the answer to an earlier
-// attempt, the command normally gets that answer. Every other command fails with the error refusal.
+// completely full. The commands fail with the given error, except for retries whose earlier answer the state
+// machine has stored. Such a retry normally gets the stored answer, as long as this node can confirm that the
+// client's access token, if any, is still valid.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, hasIdempotencyKey) {

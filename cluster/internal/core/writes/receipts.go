@@ -16,11 +16,13 @@ const longReceipt = 2 * fsm.ReceiptSize
 // it with the same error, and remembers that for an idempotency key.
 var invalidReceipt = []byte{0}
 
-// shortenReceipts replaces each long receipt in a new link by a short receipt for the link's key alone. A
-// receipt proves that the client took the key, and may cover thousands of keys. Without this step, the
-// whole receipt would go into the log once for every link.
+// shortenReceipts keeps long receipts out of the log. A client that creates a link under a key that it took earlier
+// can send a receipt, as proof that it took the key. One receipt may cover thousands of keys, and would go into the
+// log in full once for every link. So shortenReceipts replaces each long receipt by a short receipt that covers
+// only the link's key.
 //
-// shortenReceipts sets cmd.Op to a modified copy, because the caller may still use the original CreateLink.
+// The commands are changed in place, but each changed command gets a copy of its CreateLink, because the caller may
+// still use the original.
 func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) error {
 	proofs := proofCache{machine: w.cfg.Machine}
 	caughtUp := false

@@ -13,8 +13,8 @@ import (
 // stored answer of the first attempt. checkReplays replaces that answer with a refusal in the cases that
 // [fsm.Machine.CheckReplay] lists, for example if the client has since given back one of its keys.
 //
-// machine must have applied all entries that were committed before the commands arrived, or the check could
-// miss that keys were given back.
+// The given state machine must have applied all entries that were committed before the commands arrived. Otherwise
+// the check could miss that keys were given back.
 func checkReplays(machine *fsm.Machine, commands []*pb.Command, answers []propose.Answer) {
 	for i, answer := range answers {
 		if answer.Result.GetReplayed() {

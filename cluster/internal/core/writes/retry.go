@@ -13,9 +13,9 @@ const (
 	// maxKeyRetries limits how often a link gets another generated key because the previous one was
 	// bound in the meantime.
 	maxKeyRetries = 3
-	// maxSearches limits how often the leader retries a command that cannot run until the state machine has
-	// scanned all links, for example to build the index of URLs. Each retry advances the scan by one step.
-	// The limit is needed because each retry also delays the other requests in the same RPC.
+	// maxSearches limits how often the leader retries a command that cannot run until the state machine has scanned
+	// all links, for example to build the index of URLs. Each retry advances the scan by one step. A follower
+	// forwards many requests in one RPC, and these all wait for the retries, so there must be a limit.
 	maxSearches = 10
 )
 

@@ -35,9 +35,9 @@
 // any of its keys was given back. Likewise, a retried request for voucher codes is refused if all its codes
 // were revoked. See replays.go and TestP1_ReturnedKeysAreNotReplayed.
 //
-// Normally the leader makes this check, because a lagging front end may not know that keys were given back,
-// and waiting for it would delay the retry. A front end makes the check itself only after it has caught up
-// with the leader.
+// Normally the leader checks retries for these cases. A lagging front end may not know that keys were given back,
+// and would have to delay the retry while it catches up. When a front end does replay keys from its own state
+// (recall.go), it catches up with the leader first.
 //
 // The leader's buffers never hold a key that must not be issued, for example because an admin has excluded
 // it. So before the leader proposes a command that forbids keys, it removes those keys from its buffers. It

@@ -37,9 +37,9 @@ type stateJSON struct {
 	Pause           string    `json:"pause,omitempty"`
 }
 
-// newStateJSON converts the state of a voucher code to the response of Verify. The parameter typed is the code as the
-// client sent it. The response normally shows the code in its canonical spelling. A mistyped code has no such spelling,
-// so the response then repeats the client's text.
+// newStateJSON converts the state of a voucher code to the response of Verify. The response normally shows the code
+// in its canonical spelling. A mistyped code has no such spelling, so the response then repeats the text that the
+// client sent (the argument "typed").
 func newStateJSON(state fsm.CodeState, typed string) stateJSON {
 	answer := stateJSON{
 		Code:            cmp.Or(state.Code, typed),

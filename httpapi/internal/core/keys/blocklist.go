@@ -50,12 +50,12 @@ func parseBlocklist(space keyspace.Space, grows bool, list []string, spell spell
 	return words, skipped.note()
 }
 
-// dropLookAlikes removes up to n look-alike spellings from a blocklist that is too long. kgs adds such
-// spellings itself, for example "b00t" when the admin blocks "boot". The longest go first, because they block
-// the fewest keys.
+// dropLookAlikes removes up to n look-alike spellings from a blocklist that is too long. kgs adds such spellings
+// itself, for example "b00t" when the admin blocks "boot". The longest spellings are removed first, because they
+// block the fewest keys.
 //
-// The words argument is the whole blocklist. The written argument lists the admin's own words, which are
-// never removed, and must be sorted. The remaining blocklist is returned in sorted order.
+// The first slice is the whole blocklist. The second slice has the words that the admin wrote, which are never
+// removed, and must be sorted. The remaining blocklist is returned in sorted order.
 func dropLookAlikes(words, written []string, n int) (kept, dropped []string) {
 	kept, respelled := partition(words, func(word string) bool {
 		_, found := slices.BinarySearch(written, word)

@@ -28,10 +28,10 @@ const (
 
 	// maxTextKeys is the most keys that a plain-text response may have if the key space has blocked words.
 	//
-	// Such a response carries its receipt in an HTTP header, which must not be too long. The receipt lists the
-	// issued keys as ranges of key numbers. Each key that is skipped for a blocked word splits a range, and so
-	// makes the receipt longer. With maxTextKeys keys, the receipt fits into the header even in the worst case, in
-	// which a tenth of all keys are skipped.
+	// Such a response carries its receipt, a signed list of the issued keys, in an HTTP header of limited length.
+	// Keys are numbered, and the receipt lists ranges of numbers, such as 1 to 500. kgs skips each key that
+	// contains a blocked word, which splits a range in two and makes the receipt longer. With maxTextKeys keys, the
+	// receipt fits into the header even in the worst case, in which a tenth of all keys are skipped.
 	maxTextKeys = 10_000
 )
 
