@@ -98,7 +98,7 @@ type rpcQueue[T any] struct {
 // newRPCQueue starts a queue that combines calls into RPCs, and runs until ctx ends. The queue uses three
 // callbacks:
 //
-//   - size returns a call's number of items and bytes. One RPC is limited to limits.Count and limits.Bytes.
+//   - size returns how much a call counts toward the two limits of one RPC, limits.Count and limits.Bytes.
 //   - send makes one RPC, and returns once its calls are answered.
 //   - isQuick reports whether RPCs are currently fast. If so, new calls wait for the current RPC to end, and share
 //     the next one. Otherwise several RPCs can be in flight.

@@ -41,9 +41,8 @@ const leaseWait = time.Second
 // would refuse it as an alias. ReleaseAliases therefore takes each such key out of its buffer, and marks the key as
 // unused again.
 //
-// The caller must submit the links to the raft log, and then call the returned function done. It must call done
-// even after an error. Until then, the buffers that gave up a key are not refilled, so the caller must not wait for
-// a refill.
+// The caller must call the returned function done after it has submitted the links to the raft log, and also after
+// an error. Until then, the buffers that gave up a key are not refilled, so the caller must not wait for keys.
 func (is *Issuer) ReleaseAliases(ctx context.Context, aliases []string, wait WaitMode) (done func(), err error) {
 	locked := map[string]*keybuf.Buffer{}
 	done = func() { unlockBuffers(locked) }
