@@ -94,9 +94,9 @@ func (p *Permutation) AppendKey(dst []byte, pos uint64) []byte {
 	return p.AppendKeys(dst, pos, 1)
 }
 
-// AppendKeys appends n consecutively numbered keys to dst, without separators. The caller gives the number
-// (position) of the first key. AppendKeys is much faster than n calls of AppendKey, and does not allocate if dst has
-// room for n*Space().KeyLength() more bytes. It panics if from+n exceeds Size().
+// AppendKeys appends n consecutively numbered keys to dst, without separators. The argument from is the number
+// (position) of the first key. AppendKeys is much faster than n calls of AppendKey, and does not allocate if dst
+// has room for n*Space().KeyLength() more bytes. It panics if from+n exceeds Size().
 func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	if from > p.size || n > p.size-from {
 		panic(fmt.Sprintf("keyspace: %d positions from %d are out of range: the space has %d", n, from, p.size))

@@ -25,8 +25,8 @@ type Rows[V any] interface {
 // empty. If r is free, neighbours also returns two rows: left is the nearest row before r, and right is the
 // row that starts exactly where r ends. Each is the empty Run if there is no such row.
 //
-// neighbours does not search further to the right, because the store might have to step over many deleted
-// rows to find the next one.
+// If no row starts exactly where r ends, neighbours does not look for a later one, because the store might have to
+// step over many deleted rows to find it.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {

@@ -14,10 +14,9 @@ const (
 	// below 2^53, so that JavaScript and Prometheus, which use float64, count the keys exactly. The total of a
 	// thousand such key spaces also fits in an int64.
 	//
-	// The value must never change. Most strings of such a space are not among its longSize keys. If a user names
-	// a link with one of those strings, kgs does not reserve the string, because it would never issue it anyway.
-	// With a larger longSize, kgs could issue that string as a key. The same goes for a string that an admin has
-	// banned.
+	// The value must never change. Most strings of such a space are not among its longSize keys, so kgs can never
+	// issue them. kgs therefore does not reserve such a string when a user picks it as the name of a link, or when
+	// an admin bans it. A larger longSize could turn that string into a key, which kgs would then issue.
 	longSize = 9_000_000_000_000_000
 )
 

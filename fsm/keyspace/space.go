@@ -83,9 +83,9 @@ func (s Space) canonicalCase(c byte) byte {
 func (s Space) hasUpper() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, upperCase) }
 func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, lowerCase) }
 
-// Meets reports whether two spaces could issue the same key. It returns true if their keys are equally long,
-// and both spaces allow a common first character, a common second character, and so on. Meets treats a check
-// character like any other character, so it may return true although no string is valid in both spaces.
+// Meets reports whether two spaces could issue the same key. It returns true if their keys are equally long, and at
+// each place in the key, some character is allowed by both spaces. Meets does not verify check characters, so it
+// may return true although no string is valid in both spaces.
 func (s Space) Meets(other Space) bool {
 	if s.KeyLength() != other.KeyLength() {
 		return false

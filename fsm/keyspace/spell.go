@@ -22,9 +22,9 @@ func (p *Permutation) spell(key []byte, a, b uint64) {
 // spellHalf writes the left or right half of a key to out. The half is given as a number, and spellHalf
 // converts its digits to characters of the alphabet.
 //
-// It also returns what these characters add to the key's Luhn checksum, which saves a second pass over the
-// key. Luhn doubles every second character, counting from the right. So the parameter following must say how
-// many characters are to the right of this half, without the check character.
+// It also returns what these characters add to the key's Luhn checksum, which saves a second pass over the key.
+// Luhn doubles every second character, counting from the right. So the last argument must say how many characters
+// are to the right of this half, not counting the check character.
 func (p *Permutation) spellHalf(out []byte, half uint64, following int) (sum uint64) {
 	radix, alphabet := p.radix, p.space.Alphabet
 	for i := len(out) - 1; i >= 0; i-- {

@@ -81,10 +81,10 @@ func (f Floors) Costs(rows []*pb.Keyspace, isDisaster bool) []Cost {
 // Compare returns, for each key space, how many keys a restore or a recovery burns (discards), and how many keys
 // remain.
 //
-// The first list holds the rows of all key spaces before the burn, with one row for each key length. The second list
-// holds the same rows with HighWaterMark and Unused updated. If the burn makes a key space grow to longer keys, the
-// second list has the new row too. suspended names the key spaces that also stop issuing keys (see package
-// disaster).
+// The arguments before and after hold the rows of all key spaces before and after the burn, one row for each key
+// length. In after, the fields HighWaterMark and Unused must reflect the burn. If the burn makes a key space grow
+// to longer keys, after must also have the row for the new length. suspended names the key spaces that also stop
+// issuing keys (see package disaster).
 func Compare(before, after []*pb.Keyspace, suspended map[string]bool) (costs []Cost) {
 	for _, row := range before {
 		if _, isLast := spacerow.Offset(row, before); isLast {
@@ -129,8 +129,9 @@ func costOf(last *pb.Keyspace, before, after []*pb.Keyspace) Cost {
 	return cost
 }
 
-// keysLeft estimates how many keys of one tier can still be issued: the free keys, minus those that an admin has
-// excluded (banned). For example, if 1,000 keys are free and a tenth of all keys are excluded, the result is 900.
+// keysLeft estimates how many keys of one tier (one key length) can still be issued: the free keys, minus those
+// that an admin has excluded (banned). For example, if 1,000 keys are free and a tenth of all keys are excluded,
+// the result is 900.
 //
 // row is the tier's row. rows must include the row of the key space's first tier, because only that row stores
 // the counts of excluded keys.

@@ -19,11 +19,11 @@ import (
 // are excluded, and in command sets before PassedKeys.
 type Excluded schema.ScanFunc
 
-// pass returns run.To, raised by one for each excluded (banned) key that kgs would skip while it issues run.Len()
-// keys, starting at run.From. For example, if the keys numbered 100 to 599 are excluded, issuing 100 keys from
-// number 50 ends at 650 instead of 150.
+// pass extends a range of key numbers until it holds run.Len() keys that are not excluded (banned), and returns the
+// new end of the range. That is how far kgs gets if it issues that many keys, because it skips excluded keys. For
+// example, if the keys numbered 100 to 599 are excluded, pass returns 650 for the range [50, 150).
 //
-// row is the row of the tier that run belongs to. The result may exceed the number of keys in that tier.
+// The argument run is the range, and row describes its tier. The result may exceed the number of keys in that tier.
 func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	if x == nil || run.Len() == 0 {
 		return run.To
@@ -49,9 +49,9 @@ func (x Excluded) pass(run keyspace.Run, row *pb.Keyspace, rows []*pb.Keyspace) 
 // ends at key number 1,000 (row.HighWaterMark), and limit is 1,100, to cover 100 issued keys. If every second key
 // is excluded, those 100 keys take 200 numbers, so the result is 1,200.
 //
-// The estimate is good if the admin excluded keys that another system issued, because those have random numbers.
-// It is poor if the admin excluded keys that this key space issued, because those have consecutive numbers.
-// Excluded.pass covers that case, by counting the keys one by one.
+// The estimate is good if the excluded keys have random numbers, as when the admin excluded the keys of another
+// system. It is poor if they have consecutive numbers, as when the admin excluded keys that this key space issued.
+// For that case, the caller also uses Excluded.pass, which counts the excluded keys one by one.
 //
 // The result may exceed the number of keys in row's tier.
 func aboveExclusions(limit uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {

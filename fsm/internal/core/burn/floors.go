@@ -168,10 +168,10 @@ func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version
 		return refused
 	}
 
-	// The floor itself fits within the key space. But a restore or a recovery will raise it, to allow for
-	// keys that kgs may have skipped. For example, in a key space of a million keys, a floor of 960,000
-	// becomes at least 1,010,000. Refuse a floor that would then leave no keys, unless the key space can grow
-	// to longer keys.
+	// The floor itself fits within the key space. But a restore or a recovery will raise it, to allow for the keys
+	// that kgs may have skipped: aliases, and up to 5 % of the key space that new leaders skip at random. So in a
+	// key space of a million keys, a floor of 960,000 becomes at least 1,010,000. Refuse a floor that would then
+	// leave no keys, unless the key space can grow to longer keys.
 	raised := AboveAliases(floor, last.Name, rows)
 	if canGrow || version < cmdset.Jumps || raised <= inShorterTiers {
 		return nil
@@ -253,8 +253,12 @@ func RefuseUnknown(name string) *pb.Result {
 }
 
 // Limit returns the burn limit of a key space. A restore or a recovery must discard all free keys whose number is
-// below that limit, because callers may have received them. The second result is the safety margin that Limit
-// used: normally the argument margin, but a much wider one if the admin chose --floor auto.
+// below that limit, because callers may have received them. The limit is the number of keys generated so far plus a
+// safety margin, or the admin's own figure (the floor) if that is higher. The limit is also raised to allow for
+// skipped keys, such as excluded (banned) ones.
+//
+// The second result is the margin that Limit used. It is normally the argument margin, but is much wider if the
+// admin chose --floor auto.
 //
 // row is the row of the key space's last tier, which has the longest keys. The limit is a key number in that
 // tier, and may exceed the tier's size. rows has the rows of all key spaces. If version is at least
@@ -272,10 +276,10 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 	limit := row.HighWaterMark + margin.For(row, version)
 	// Users can choose keys for their links (aliases), and kgs skips those keys when it issues keys. For example,
 	// issuing 1,000 keys with 30 aliases among them uses 1,030 key numbers. So raise the limit by one for each
-	// alias above the high-water mark. The addition cannot use up the tier by itself: limit reaches the end of
-	// the tier only if the margin is at least the number of free keys above the high-water mark.
+	// alias that kgs has not reached yet. If the tier has more free keys above the high-water mark than the margin,
+	// the raised limit still lies within the tier.
 	//
-	// OwnMargin needs no such addition, because it is only used if the cluster has lost no record of issued keys.
+	// With OwnMargin, the cluster has lost no record of issued keys, so the limit need not be raised.
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}
@@ -298,8 +302,8 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 	//
 	//   - The estimate assumes that the excluded keys are spread evenly. The admin saw this figure in the dry run
 	//     (Costs), so never burn less.
-	//   - The exact limit counts the excluded keys one by one. It can be higher than the estimate if many of
-	//     those keys lie together below limit.
+	//   - The exact limit counts the excluded keys one by one. It can be higher than the estimate if the keys to
+	//     burn include more than their share of excluded keys.
 	estimate := aboveExclusions(limit, row, rows)
 	exact := excluded.pass(keyspace.Run{From: row.HighWaterMark, To: limit}, row, rows)
 	return max(estimate, exact), margin
@@ -326,8 +330,8 @@ func (f Floors) IsSet() bool { return f.Auto || f.Others != 0 || len(f.Named) > 
 //
 // The result is the sum of three counts:
 //
-//   - all keys that kgs has generated;
-//   - the longer keys that are due to be discarded when the key space grows (NextBurned);
+//   - all keys that kgs has generated (made ready to be issued);
+//   - the longer keys that are already marked to be discarded once the key space grows (NextBurned);
 //   - the excluded (banned) keys that kgs has yet to skip.
 //
 // The result does not include the keys that users chose for links, or the keys that a new leader skips at random.

@@ -4,8 +4,8 @@
 // issuing such a key again, the cluster burns every key that may have been issued: it marks the key as used,
 // for good.
 //
-// Keys are generated in the order of their numbers, called positions. The cluster normally burns all unused
-// keys below a limit. The limit is the higher of two values:
+// Each key has a number, called its position. kgs generates keys (makes them ready to be issued) in the order of
+// their positions. The cluster normally burns all unused keys below a limit. The limit is the higher of two values:
 //
 //   - the number of keys known to be generated, plus a safety [Margin];
 //   - the floor: the admin's own estimate of how many keys were issued, if the admin gives one ([Floors]).
@@ -50,13 +50,14 @@
 //   - keys that an earlier recovery burned;
 //   - short keys that were left over when the key space grew to longer keys.
 //
-// If the limit lies in a later tier, the admin must also include the excluded keys of the shorter tiers, and any
-// of the longer keys that the losing side of a split brain has reported (package reported).
+// If the limit reaches beyond the first tier, the floor must also include the excluded keys of the shorter tiers.
+// It must then also include any keys of the longer tiers that the losing side of a split brain has reported as
+// issued (package reported).
 //
 // # Other packages
 //
-// After a loss of writes, a small key space also stops issuing keys until an admin has listed the keys in use.
-// Such a key space needs less of a margin, so package disaster may lower its limit.
+// After a loss of writes, a small key space also stops issuing keys until an admin has listed the keys in use. The
+// listed keys are never issued again, so the margin matters less, and package disaster may lower the limit.
 //
 // Package burn only computes the limit. Packages restore and
 // [github.com/kgs-cluster/kgs/fsm/internal/core/keytable] burn the keys. A restore may leave some keys below the
@@ -129,8 +130,9 @@ func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 // AdoptedMargin returns how many extra keys a restore or a recovery discards, in case they were issued
 // without this cluster's knowledge: by another cluster, or in log entries that were lost.
 //
-// The margin is 10 million keys, but at most a hundredth of the tier. Set mayGrow if the restore or recovery is
-// allowed to grow a key space to longer keys. The margin can then be up to a tenth of the tier.
+// The margin is 10 million keys, but at most a hundredth of the tier (all keys of one length). Set mayGrow if a key
+// space that runs out of keys may continue with longer ones. The margin is then [GrowingMargin], which can take up
+// to a tenth of the tier.
 func AdoptedMargin(mayGrow bool) Margin {
 	if mayGrow {
 		return GrowingMargin()
@@ -139,11 +141,11 @@ func AdoptedMargin(mayGrow bool) Margin {
 }
 
 // GrowingMargin returns how many extra keys to discard after a loss of log entries, in case those entries issued
-// them. The margin is 10 million keys, but at most a tenth of the tier. It applies in clusters whose key spaces
-// can grow to longer keys.
+// them. The margin is 10 million keys, but at most a tenth of the tier (all keys of one length). It applies in
+// clusters whose key spaces can grow to longer keys.
 //
-// A tenth is enough for a small tier, because the leader generates only a hundredth of such a tier at a time. The
-// margin thus covers several of those steps, plus the largest possible request for keys.
+// In a small tier, the leader prepares (generates) a hundredth of the keys at a time, ahead of the requests. So a
+// tenth is enough to cover several such steps in the lost entries, plus the largest possible request for keys.
 func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
@@ -209,8 +211,9 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 // a refusal if it cannot grow. row is the key space's row with the longest keys, and all has the rows of all
 // key spaces. The caller must set the id and the creation time of the new row.
 //
-// Lost log entries may already have issued the first keys of the new tier. If so, row.NextBurned says how many,
-// and the new row skips that number of keys, plus any excluded (banned) keys among them.
+// After a loss of log entries, the first of the longer keys may not be free: the lost entries may already have
+// grown the key space and issued them. row.NextBurned says how many keys are at risk. The new row skips that many
+// keys, plus any excluded (banned) keys among them.
 func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -229,8 +232,9 @@ func NextTier(row *pb.Keyspace, all []*pb.Keyspace, excluded Excluded) (*pb.Keys
 	return next, nil
 }
 
-// BeginAt makes a newly created row skip its first keys, because they may have been issued before, for
-// example in log entries that were lost. With limit = 500, the keys numbered 0 to 499 are never issued.
+// BeginAt makes a new tier (the keys of one length), described by row, skip its first keys. Those keys may have
+// been issued before, for example in log entries that were lost. With limit = 500, the keys numbered 0 to 499 are
+// never issued.
 //
 // limit may exceed the number of keys in the row's tier. BeginAt then records the excess, so that the key space
 // also skips the first keys of the next tier when it grows.

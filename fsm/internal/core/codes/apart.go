@@ -29,9 +29,10 @@ const (
 	// maxReportedRedemptions limits how many redemptions a node reports after a split brain. The cluster uses the
 	// report to check whether it missed any redemption.
 	//
-	// A node with more redemptions reports only the newest ones, which is normally enough. If the cluster knows
-	// one of the reported redemptions, that redemption happened before the split, so the cluster knows all older
-	// ones too. If the cluster knows none of the reported redemptions, it assumes that it also missed older ones.
+	// A node with more redemptions reports only the newest ones, which is normally enough. If the cluster has one
+	// of the reported redemptions, with the same timestamp, that redemption happened before the split. The
+	// unreported ones are older still, so the cluster has them too. If the cluster has none of the reported
+	// redemptions, it assumes that it also missed unreported ones.
 	//
 	// Known limit: the node finds the newest redemptions by their timestamps. If a leader's clock ran ahead
 	// while 10,000 codes were redeemed, those redemptions look newer than later ones, which the report may
@@ -49,7 +50,7 @@ const (
 //   - all codes that were revoked individually
 //   - the newest redemptions, on one last page
 //
-// A key space has one row for each key length. Pass the row of the shortest keys as first.
+// A key space has one row for each key length. The argument first must be the row for the shortest keys.
 func Reports(rows schema.Reader, first *pb.Keyspace) iter.Seq[*pb.CodeReport] {
 	return func(yield func(*pb.CodeReport) bool) {
 		for _, kind := range []byte{batchRows, useRows} {

@@ -13,12 +13,12 @@ import (
 // Unrevoked finds the issued, unrevoked voucher codes among the keys that an admin wants to exclude (ban). It
 // returns their indexes in op.Keys, so that the exclusion can leave those codes valid, or revoke them on request.
 //
-// It returns nil for a key space without voucher codes. It also returns nil in two cases in which the exclusion
-// does not need the answer:
+// Unrevoked returns nil for a key space without voucher codes, and in two cases in which the result would not be
+// used:
 //
 //   - The cluster is not yet upgraded to cmdset.SparedCodes. The exclusion then treats codes like any other key.
-//   - op.InUse is set, which means that the admin is listing the keys in use. The exclusion then skips all issued
-//     codes anyway.
+//   - op.InUse is set: the admin is not banning the keys, but telling kgs which keys are in use. All issued codes
+//     then stay valid anyway.
 func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) || op.InUse {
@@ -69,8 +69,8 @@ func (t *Table) find(tiers []spacerow.Tier, text string) *issuedCode {
 // restore merges the backup's list into the cluster's, so it may ban a code that the cluster has issued.
 // Pass the rows of all key spaces, ordered by id, and call [Merger.Finish] first.
 //
-// A restore calls this method only if the cluster is not yet upgraded to cmdset.SparedCodes, and only if the
-// backup has log entries that the cluster lacks. In an upgraded cluster, a restore leaves such codes valid.
+// This method exists only for clusters that are not yet upgraded to cmdset.SparedCodes. There, a restore calls it
+// if the backup has log entries that the cluster lacks. In an upgraded cluster, a restore leaves such codes valid.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if !row.Redeemable {

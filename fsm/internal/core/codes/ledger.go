@@ -191,8 +191,8 @@ func (l *ledger) changeCounts(space uint32, batch *pb.Take, change func(*pb.Code
 	change(loadToChange[pb.CodeCounts](l, label))
 }
 
-// addBatch adds the row for a batch of voucher codes, and returns it. issued is the number of codes, and
-// template has the batch's id and settings.
+// addBatch adds the row for a batch of voucher codes, and returns it. The argument issued is the number of codes in
+// the batch. The batch's id and settings are copied from template.
 //
 // The new batch always starts unredeemed and unrevoked, even if template comes from a backup and says
 // otherwise. A restore applies the backup's redemptions and revocations afterwards.

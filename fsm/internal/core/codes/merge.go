@@ -97,12 +97,13 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxLoadedRows bounds the memory of a merge.
 const maxLoadedRows = 10_000
 
-// Finish merges the backup's voucher codes into the restored state. It reads the rows that the restore has
-// set aside under temporary keys ([PendingKey]), and drops any row whose key space is not in spaces.
+// Finish merges the backup's voucher codes into the restored state. It reads the rows that the restore has set
+// aside under temporary keys ([PendingKey]), and merges those that belong to the key spaces with the given ids. It
+// drops the other rows.
 //
 // If logLost is set, or if the backup had a change that the cluster lacked, Finish assumes that log entries were
-// lost. Those entries may have redeemed codes, which could now be spent twice. Finish then suspends every key
-// space in spaces, so that it refuses redemptions until an admin resumes it.
+// lost. Those entries may have redeemed codes, which could now be spent twice. Finish then suspends all the given
+// key spaces: they refuse redemptions until an admin resumes them.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
 		key := pendingKey[1:]

@@ -163,7 +163,7 @@ func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string)
 	return list
 }
 
-// HasRedeemed reports whether the voucher code in text was ever redeemed under reference (the caller's name
+// HasRedeemed reports whether the given voucher code was ever redeemed under the given reference (the caller's name
 // for a redemption, such as an order id). A redemption counts even if it was undone later.
 //
 // The HTTP API throttles clients that guess codes. It uses HasRedeemed so that a throttled client can still
@@ -205,10 +205,10 @@ type Query struct {
 // hasLabel reports whether the query selects one label, which may be the empty one.
 func (q Query) hasLabel() bool { return q.Label != "" || q.Unlabeled }
 
-// page reads one page of a list. It scans the rows of the given kind, such as batchRows, from q.From on, and
-// calls add for each row. add must report whether the row matched the query. The scan stops after q.Limit
-// matches or maxScanned rows, so a page can be short if few rows match. next is where the following page
-// starts, or "" at the end.
+// page reads one page of a list. It scans the rows of the given kind, such as batchRows, from q.From on, and calls
+// add for each row. add must report whether the row matched the query. The scan stops after q.Limit matches or
+// maxScanned rows, so a page can be short if few rows match. The result next is where the following page starts, or
+// "" if this page is the last.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
 	// The id of its first tier identifies the whole key space.
 	space := r.tiers[0].ID

@@ -11,10 +11,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file keeps a retried request from issuing a second batch of voucher codes. Normally package dedup
-// answers a retry with the stored answer of the first attempt. But that answer is not always available:
-// backups do not include stored answers, and after a loss of writes, kgs stops using them for small key
-// spaces. The retry would then issue a second batch, and the codes of both batches would be valid.
+// This file keeps a retried request from issuing a second batch of voucher codes. Normally package dedup answers a
+// retry with the stored answer of the first attempt. But that answer is not always available: backups do not
+// include stored answers, and after a loss of writes, kgs no longer trusts the earlier answers of small key spaces
+// (package disaster). The retry would then issue a second batch, and the codes of both batches would be valid.
 //
 // So each batch also stores a hash of its request's idempotency key. The rows of the kind requestRows map
 // that hash to the batch, so that Table.Take can recognize the retry and refuse it.

@@ -273,9 +273,10 @@ func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
 // redeem spends one use of a voucher code, and fills in change. It returns Code_OK, or the reason for the
 // refusal.
 //
-// If op.Reference has redeemed this code before, the request is a retry: it spends nothing, and gets the
-// original answer. A retry is refused only if the redemption was undone, or if a recovery has left it unclear
-// whether the redemption was ever committed.
+// op.Reference is the client's name for the redemption, such as an order id. If the code was already redeemed under
+// that name, the request is a retry: it spends nothing, and gets the original answer. A retry is refused only if
+// the redemption was undone, or if a recovery has left it unclear whether the redemption was ever committed (see
+// [Table.SuspendAll]).
 func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
 	// The reference comes first, so that a retry succeeds even if the code has expired, or been
 	// paused, revoked or used up since.

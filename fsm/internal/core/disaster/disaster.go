@@ -27,18 +27,18 @@
 // # Invariants
 //
 //  1. A suspended key space leases (reserves) no keys, and gives none to a new link or a batch of voucher codes.
-//     Nor does the leader still have keys in memory when a suspension begins: a recovery runs on a stopped node,
-//     a restore or a declared rollback pauses the leader and empties its buffers, and a new key space has no
-//     buffer yet.
+//     Nor can the leader issue keys from its in-memory buffer, because that buffer is empty when a suspension
+//     begins: a recovery runs on a stopped node, a restore or a declared rollback pauses the leader and empties its
+//     buffers, and a new key space has no buffer yet.
 //  2. Each disaster starts a new suspension for every small key space, whether the key space comes from the
 //     cluster or from the backup.
 //  3. A suspension ends only if the admin began to send the list of keys after the disaster. Each suspension has
 //     its own [ID]. The client reads the id before it sends the first key, and passes the id when it resumes the
 //     key space. A second disaster in between may lose some of the exclusions, but it also changes the id, so the
 //     resume is refused.
-//  4. The lost writes may have created a key space of which no record survives, and an admin may create it again.
-//     So after a disaster, every new small key space starts suspended, until an admin confirms that no key space
-//     is missing. That confirmation does not end any suspension.
+//  4. After a disaster, every new small key space starts suspended, because the lost writes may have created the
+//     same key space, of which no record survives. Once an admin confirms that no key space is missing, new key
+//     spaces start normally again. That confirmation does not end any suspension.
 //  5. A key in the admin's list is never issued. Either the key is excluded, or it is already used and can never
 //     become unused. The list may contain keys that are longer than the key space's current ones, because the
 //     lost writes may have grown the key space. Those keys are excluded too, also from any new key space that
@@ -110,8 +110,8 @@ func ID(tx *txn.Txn) uint64 { return max(uint64(tx.Time)<<20^tx.Index, 1) }
 // receipt would match that lease, and would still verify, because a restore keeps the signing secret. So Ann
 // could give back Bob's keys.
 //
-// The number is pseudorandom, and depends on the time of the current log entry. A fixed number would not do: if
-// the lost writes began with a restore too, both restores would continue with the same lease id.
+// The number of ids to skip is pseudorandom, and depends on the time of the current log entry. A fixed number would
+// fail if the same state is restored twice: both restores would skip to the same lease id.
 func SkippedLeases(tx *txn.Txn) uint64 {
 	return ID(tx) * 0x9e3779b97f4a7c15 >> 33 // Fibonacci hashing to 31 bits
 }
@@ -123,15 +123,16 @@ func KeysToKeep(last *pb.Keyspace) uint64 {
 	return min(free, (free+last.Buffered+1)/2)
 }
 
-// Cap keeps a restore or a recovery from discarding too many keys of a suspended key space. The free keys with
-// numbers below limit are about to be discarded. Cap lowers limit so that enough keys stay free; the argument
-// keep says how many. But the result is never below floorLimit, the limit that the admin asked for (0 if none).
-// last is the key space's row with the longest keys.
+// Cap keeps a restore or a recovery from discarding too many keys of a suspended key space. The caller is about to
+// discard the free keys with numbers below limit. Cap returns a limit that is low enough to spare the number of
+// free keys given by the argument keep. But the result is never below floorLimit, the limit that the admin asked
+// for (0 if none). last is the key space's row with the longest keys.
 //
-// Cap prefers to keep the keys that kgs has not generated yet, which start at last.HighWaterMark. If there are
-// too few of those, the caller must also keep some keys that are generated but unused, and keptUnused says how
-// many. For example, 990,000 of a million keys are generated, and keep is 25,000. Cap returns the limit 990,000,
-// which keeps the 10,000 ungenerated keys, and keptUnused = 15,000.
+// kgs generates keys (makes them ready to be issued) in the order of their numbers, and has reached
+// last.HighWaterMark. Cap prefers to spare the keys above that mark. If there are too few of those, the caller must
+// also spare some unused keys below the mark, and keptUnused says how many. For example, 990,000 of a million keys
+// are generated, and keep is 25,000. Cap returns the limit 990,000, which keeps the 10,000 ungenerated keys, and
+// keptUnused = 15,000.
 func Cap(last *pb.Keyspace, keep, limit, floorLimit uint64) (capped, keptUnused uint64) {
 	if keep == 0 {
 		return limit, 0

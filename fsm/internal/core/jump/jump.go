@@ -58,9 +58,9 @@ const (
 // wrote those entries may have skipped keys, package burn adds Range to the number of keys to discard.
 //
 // Adding Range once is enough, however many elections were lost, because the skips do not add up. For example,
-// suppose that the lost leaders never had more than 1,000 additional keys in use at a time. Each leader started
-// among the lowest 50,000 keys that were free at that moment. So none got past the lowest 51,000 keys that the
-// surviving log shows as free.
+// suppose that the lost leaders reserved 1,000 keys in total. Each leader started among the lowest 50,000 keys that
+// were free at that moment. At most 1,000 more keys were in use then than the surviving log shows. So no leader got
+// past the lowest 51,000 keys that the surviving log shows as free.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 // step returns the unit in which jumps and rings are measured, for a key space of this size. For example, a
@@ -111,9 +111,11 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 // that new leaders skip at random. The admin chooses the floor by counting issued keys. But if a leader skipped
 // 40,000 keys, the first 300,000 issued keys can reach number 340,000, so a floor of 300,000 is too low.
 //
-// So Above adds the most that leaders can have skipped, which is normally Range(size). For example, if size is a
-// million, a floor of 300,000 becomes 350,000. size is the number of keys of the current length, and radix is the
-// number of characters in the alphabet.
+// Above therefore adds the most that leaders can have skipped, which is normally Range(size). size is the number of
+// keys of the current length. For example, if size is a million, a floor of 300,000 becomes 350,000.
+//
+// A floor above size lies among the longer keys to which the key space can grow, and leaders can skip further
+// there. Above computes the number of those keys from radix, the number of characters in the alphabet.
 func Above(floor, size, radix uint64) uint64 {
 	// A floor above size lies among longer keys, where leaders can skip further. Find how many keys that
 	// length has. Stop once the step has reached maxStep, because all longer keys have the same Range.

@@ -53,13 +53,13 @@ func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps,
 }
 
 // RecordOther is like [Record], for a restore that merges a backup into this cluster. The backup normally comes
-// from another cluster, which may have gone on to issue keys after the backup. Those later log entries are
-// missing here, so they count as one more loss, in addition to the losses that the backup lists. The count
-// matters because new key spaces skip more keys for each loss.
+// from another cluster, which may have gone on to issue keys after the backup. This cluster will never see those
+// later log entries, so RecordOther counts them as a loss. The number of losses matters because a new key space
+// skips more of its first keys for each loss.
 //
-// Unlike Record, RecordOther does not raise the count again for a second backup of the same cluster. For example,
-// a backup that lists 2 losses raises this cluster's count to 3, unless the count is higher already. A second
-// such backup leaves the count unchanged.
+// The new count is the backup's count plus one, unless this cluster's count is higher already. For example, a
+// backup that lists 2 losses raises this cluster's count from 0 to 3. Merging a second such backup leaves the count
+// at 3, whereas Record would raise it to 4.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -152,9 +152,9 @@ func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool
 		SharedUntil(state, backup) < backup.Index
 }
 
-// IsLonger reports whether a backup's log is longer than the cluster's log, either in total or without
-// counting empty entries. index is the index of the cluster's last entry, and empty is the number of its
-// empty entries.
+// IsLonger reports whether a backup's log is longer than the cluster's log, either in total or without counting
+// empty entries. The argument index is the index of the cluster's last entry, and the argument empty is the number
+// of empty entries in the cluster's log.
 //
 // The second comparison is needed because an idle leader writes empty entries, which could hide a loss. For
 // example, a backup ends at index 1,000, and the disks are rolled back to index 900. After an idle day, the

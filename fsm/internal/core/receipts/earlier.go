@@ -18,9 +18,9 @@ import (
 // maxEarlier is the number of disasters for which a receipt still permits links.
 const maxEarlier = 32
 
-// NextSecret returns the secret that signs receipts after a recovery. It derives the new secret from the
-// previous one, in a way that holders of receipts cannot reproduce. disaster is an id that is unique to this
-// recovery. It is 0 if the recovery only makes a copy of a cluster, or was written by an older release.
+// NextSecret returns the secret that signs receipts after a recovery. It derives the new secret from the previous
+// one, in a way that holders of receipts cannot reproduce. The argument disaster is an id that is unique to this
+// recovery. The id is 0 if the recovery only makes a copy of a cluster, or if an older release wrote its command.
 //
 // The id matters because two recoveries can start from the same state, for example from one disk snapshot. Both
 // clusters then use the same ids for their next leases (reservations of keys). If they also had the same secret,
@@ -49,9 +49,9 @@ func Current(state *pb.ClusterState) *pb.EarlierSecret {
 // each. A link secret can verify a receipt for creating links, but cannot sign a receipt for giving keys
 // back.
 //
-// The reason is that anybody who has a backup can compute every key. With the current secret, that person
-// could also forge receipts, and give back other callers' keys. An earlier secret is just as dangerous,
-// because the current secret is derived from it.
+// The secrets themselves would be dangerous in a backup. Anybody who has the backup can already compute every key.
+// With the current secret, that person could also forge receipts, and give back other callers' keys. An earlier
+// secret is just as dangerous, because the current secret is derived from it.
 func ForBackup(state *pb.ClusterState) []*pb.EarlierSecret {
 	all := Keep(state.EarlierReceiptSecrets, Current(state))
 	for i, e := range all {
@@ -139,14 +139,15 @@ func openFirstHalf(linkSecret, signed []byte) (Receipt, error) {
 	return decode(signed[start:])
 }
 
-// NamesLastHolder reports whether the holder of receipt r may still create a link under the key numbered pos,
-// although the cluster has lost log entries since it signed r. The answer is false if the surviving state shows
-// that the key may have gone to somebody else. If the holder gave the key back in the lost entries,
-// NamesLastHolder cannot notice that.
+// NamesLastHolder checks a receipt that was signed before the cluster lost log entries. The client presents the
+// receipt r to create a link under the key numbered pos. NamesLastHolder returns false if the surviving state shows
+// that the key may have gone to another client since. It cannot notice if the client gave the key back in the lost
+// entries.
 //
-// signer has the secret that signed r. The key is burned (marked as used for good), and knownLease is the id of the
-// lease (reservation) that its row still names. Only a restore keeps that id, for keys that were leased in the
-// backup. knownLease is 0 for other keys, such as those that were free or had been given back.
+// signer has the secret that signed r. After the loss, kgs burned the key (marked it as used for good). knownLease
+// is the id of the lease (reservation) that the key belonged to before that, or 0 if no id was kept. Only a restore
+// keeps the id, and only for keys that were leased in the backup. So knownLease is 0 for keys that were free or had
+// been given back, for example.
 //
 // For example, the surviving log ends with lease 7, and knownLease is 0:
 //

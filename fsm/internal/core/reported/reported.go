@@ -32,8 +32,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID returns the primary key of a row in the table foreign_keys. That row lists the keys of one length that
-// the other side of a split brain may have issued. The argument describes the keys of that length.
+// ID returns the id of a row in the table foreign_keys. That row lists the keys of one length that the other side
+// of a split brain may have issued. The argument tier is the key space's row for that length.
 //
 // The row lists keys by number, so the ID depends only on what turns a number into a key: the key format and
 // the secret that shuffles the keys. The two sides thus find the same row for the same keys, even if their key

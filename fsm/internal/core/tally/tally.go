@@ -102,8 +102,8 @@ func Begin(tiers []*pb.Keyspace, now int64) *pb.Tally {
 	return tally
 }
 
-// AfterRestore returns a key space's usage counters, updated for a restore. before and after hold the key
-// space's rows, one for each key length, from before and after the restore.
+// AfterRestore returns a key space's usage counters, updated for a restore. The arguments before and after hold the
+// key space's rows, one for each key length, as they are before and after the restore.
 //
 // A restore marks keys as used without handing them to anybody. AfterRestore counts those keys as burned
 // (discarded), so that they do not appear to be issued. It also clears the counts of excluded (banned) keys,
@@ -139,9 +139,8 @@ func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
 	return nil
 }
 
-// AddExclusions updates the counts of excluded keys (keys that an admin has banned) for one key length. nth
-// selects the length, where 0 is the shortest. The arguments rows and ahead are added to the counts of the
-// same names:
+// AddExclusions raises the two counts of excluded keys (keys that an admin has banned) for one key length. nth
+// selects the length, where 0 is the shortest. The last two arguments are the amounts to add to these counts:
 //
 //   - Rows counts all excluded keys.
 //   - Ahead counts only the excluded keys that are still free, which kgs has yet to skip when it issues keys.
