@@ -1,13 +1,16 @@
-// Package downtime has the leader's tasks for detecting that the whole cluster was down for a long time. The
-// cluster cannot tell such a downtime from a rollback of all its disks to old snapshots, after which it would
-// repeat keys. So the state machine pauses small key spaces and the redemption of voucher codes, until an admin
-// says which of the two happened. The package downtime in fsm has the exact rule, and explains why it works.
+// Package downtime has the leader's tasks for detecting that the whole cluster was down for a long time.
+//
+// To the nodes, a long downtime looks the same as a rollback of all disks to old disk snapshots. After a rollback,
+// the cluster has forgotten its latest keys, and would issue them again. So the state machine pauses small key
+// spaces (under ten billion keys) and the redemption of voucher codes, until an admin says which of the two
+// happened. The package downtime in fsm has the exact rule, and explains why it works.
 //
 // The leader has three tasks:
 //
 //   - In its first log entry, it tells the state machine when its process started.
 //   - While the cluster is idle, it writes empty entries, so that idle time does not look like downtime.
-//   - If an admin declares that the disks were rolled back, it first checks that all members are present.
+//   - Before it lets an admin declare a rollback, it checks that all members are present, because an absent member
+//     may have newer data.
 package downtime
 
 import (
@@ -51,11 +54,11 @@ func NewProcess(limit time.Duration, now func() time.Time) Process {
 	return p
 }
 
-// NewLeader returns the facts that a new leader puts into its first log entry: when its process started, and its
-// limit for a downtime. The state machine uses them to detect that the cluster was down.
+// NewLeader returns the facts that a new leader puts into its first log entry: when its process started, and the
+// longest downtime that it accepts (--max-downtime).
 //
-// The state machine only pauses the cluster if the leader's process started after the last timestamp that the state
-// has recorded. So a start time that is too late could cause a needless pause. NewLeader therefore determines the
+// If the process was already running at the log's last timestamp, the cluster was not down, and the state machine
+// does not pause it. So reporting too late a start could cause a needless pause. NewLeader therefore determines the
 // start time in two ways, and takes the earlier result:
 //
 //   - The wall clock's reading when the process started. This is too late if the clock was ahead at that time.

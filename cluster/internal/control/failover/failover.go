@@ -257,11 +257,11 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (t
 }
 
 // agreeing collects the voters' answers to the question whether the leader is gone, and returns the voters that say
-// yes. waiting is the number of answers to expect.
+// yes. The parameter waiting is the number of answers to expect.
 //
-// Once a majority has said yes, agreeing still waits briefly for the remaining answers; the parameter stragglers
-// limits that wait. Each node uses the answers to decide in which order the voters campaign. If two nodes had
-// collected different answers, each might think that it goes first, and they would split the vote.
+// Once a majority has said yes, agreeing still waits briefly for the remaining answers, because each node uses the
+// answers to decide in which order the voters campaign. If two nodes had collected different answers, each might
+// think that it goes first, and they would split the vote. The parameter stragglers limits this extra wait.
 func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {

@@ -63,16 +63,16 @@ type DisksConfig struct {
 	Transfer func(ctx context.Context) error // moves leadership to any other voter
 }
 
-// Disks decides what the leader does while disks are full.
+// Disks decides what the leader does while disks are full. A disk already counts as full when its free space falls
+// below a small reserve.
 //
 //   - If the leader's disk is full and a majority of the voters has free space, the leader transfers leadership
 //     to one of those voters.
 //   - Without such a majority, the leader keeps leading, and refuses commands at once with ErrDiskFull. The
 //     commands were never proposed, so they certainly had no effect. Reads still work.
 //   - A node whose disk is full, or whose log accepts no writes, leaves elections to the others.
-//   - A disk that counts as full still has some free space, which is called the reserve. If that reserve runs low
-//     too, the disk counts as completely full. The node's log then rejects commands from any leader, to leave the
-//     last space for votes, flushes and compactions (disk.Guard.Admit).
+//   - If half of the reserve is used up too, the node's log rejects commands from any leader. That leaves the last
+//     space for votes, flushes and compactions (disk.Guard.Admit).
 //
 // All of this ends automatically when there is free space again.
 type Disks struct {
@@ -103,11 +103,11 @@ func (d *Disks) CheckSpace() error {
 	return nil
 }
 
-// Admit returns an error if the disks are too full for a call to be written to the log.
+// Admit returns an error if the disks are too full for the commands in c to be written to the log.
 //
-// Some calls are accepted even on a full disk, as long as this node's log can store an entry at all:
+// Some commands are accepted even on a full disk, as long as this node's log can store an entry at all:
 //
-//   - Calls that return keys, abort a restore or drop expired records.
+//   - Commands that give keys back, abort a restore or drop expired idempotency records.
 //   - The empty entries that an idle leader writes to show that the cluster is running. Without them, the log would
 //     have no timestamps from the time in which the disks were full. After a restart, the cluster would mistake
 //     that time for a long downtime.

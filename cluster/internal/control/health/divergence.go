@@ -30,12 +30,13 @@ type DivergenceConfig struct {
 	Log     hclog.Logger
 }
 
-// Divergence makes it visible that a member has stopped because its state differs from the leader's. Such a
-// member exits long before the next scrape of its own metrics. So it first tells the other members, and they
-// report it in their metrics.
+// Divergence reports members that have stopped because their state differs from the leader's. Such a member cannot
+// report that in its own metrics, because it exits before the next scrape. So before it exits, it tells the other
+// members, which report it in their metrics.
 //
-// If most voters stop like that, their states are probably right, and the node that keeps running has the damaged
-// state. That node records this on its disk, so that package recovery knows not to trust its state.
+// If most voters stop for this reason, it is probably the leader's state that is damaged. A node that gets reports
+// from most voters (normally the leader) records that on its disk, so that package recovery does not trust that
+// node's state.
 //
 // Divergence is a prometheus.Collector, and safe for concurrent use.
 type Divergence struct {

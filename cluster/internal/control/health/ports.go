@@ -29,8 +29,9 @@ const (
 // Ports only reports a closed port. The report has no effect on readiness, requests or leadership.
 //
 // Every 2 s, a node opens a new TCP connection to each member that answers its calls. The port counts as closed
-// after four failures in a row, which takes up to 10 s, and as open again after one success. While the port is
-// closed, the cluster's status shows the member as unhealthy, unless only read replicas fail to connect.
+// after four failures in a row, which takes up to 10 s, and as open again after one success. While a voter finds a
+// member's port closed, the cluster's status shows that member as unhealthy. Failed connections from a read replica
+// do not make the member unhealthy.
 //
 // Package lifecycle opens new connections too, for its handshakes with the members, but those cannot replace this
 // check. An idle cluster makes no such handshakes, and a handshake also fails if the member is merely busy.

@@ -11,11 +11,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 )
 
-// This file lets a node show that its log works again. After a failed write to its log, a node is unhealthy until
-// a later write succeeds. Usually that happens soon, because the leader sends the same entries again. But nothing
-// is retried if a snapshot has replaced those entries, or if the failed write was a compaction. In an idle
-// cluster, the node would then stay unhealthy although its disk works. So the leader appends an entry for the
-// node to write.
+// This file lets a node show that its log works again. After a failed write to its log, a node is unhealthy until a
+// later write succeeds. Usually that happens soon, because the leader sends the same entries again. But the leader
+// has nothing to resend if the node has since received a snapshot that covers those entries, or if the failed write
+// only deleted old entries (a compaction). In an idle cluster, the node would then stay unhealthy although its disk
+// works. So the leader appends an entry just to give the node something to write.
 
 // retestInterval is how often the leader looks for such nodes.
 const retestInterval = 5 * time.Second
@@ -36,9 +36,9 @@ func RetestLogs(ctx context.Context, poller *peers.Poller, r *raft.Raft, futures
 // waitingPolls counts, for each faulty member, the polls at which that member needed an entry.
 type waitingPolls map[raft.ServerID]uint
 
-// isRetestDue reports whether the leader should append a barrier (an empty log entry), so that a member with a
-// fault can show that it can write its log again. Call it once after each poll of the members. last is the leader's
-// last log index.
+// isRetestDue reports whether the leader should append a barrier (an empty log entry). By storing the barrier, a
+// member whose log write failed shows that its log works again. Call isRetestDue once after each poll of the
+// members, and pass the leader's last log index.
 //
 // A lasting fault must not fill an idle log with barriers. That would slow down linearizable reads, which search
 // the log backwards for the last command. So isRetestDue backs off: it counts the polls at which a member needed a

@@ -65,13 +65,12 @@ func (m *Monitor) CommitStall() time.Duration {
 	return 0
 }
 
-// watchStart sets m.stranded if a starting node has found no majority for a while. Such a node no longer counts as
-// starting. It serves redirects from the state on its disk, because it may be the only node that is still running.
+// watchStart marks a starting node as stranded (m.stranded) if the node has found no majority for a while. A
+// stranded node may be the only node that is still running. So it serves redirects from the state on its disk, and
+// passes the health check /readyz/redirects.
 //
-// A stranded node passes the health check for redirects (/readyz/redirects). That would be harmful if the cluster
-// works and only this node is cut off, for example by its own wrong settings: a rolling update would take the node
-// for healthy, and go on to stop the next node. So watchStart does not set m.stranded if the cluster may be working
-// without this node.
+// watchStart does not mark the node if the cluster may be working without it, for example because wrong settings
+// cut off only this node. If that node passed the health check, a rolling update would go on to stop the next node.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	// Such a node cannot redirect, with or without a majority.
 	if why := m.whyUnmigrated(); why != "" {

@@ -27,8 +27,8 @@ import (
 // If the cluster already exists, an empty initial node joins it instead. If the node was a member before, the
 // cluster refuses it until an admin has removed or replaced that member.
 //
-// Unlike a bootstrap, a join does not require all nodes to have the same list of initial nodes. An admin may have
-// changed the list, and running members keep the old one until they restart.
+// A joining node's list of initial nodes need not match the members' lists. The lists can differ for a harmless
+// reason: an admin changed the setting, and the running members have not been restarted since.
 
 // stepNew bootstraps the cluster, or finds that it exists. It returns an error if the settings rule
 // out both.

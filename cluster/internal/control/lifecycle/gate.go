@@ -10,12 +10,12 @@ import (
 // A node that runs on a stale copy of its data directory must not vote, and the loser of a split brain must not
 // serve. The node cannot detect either case by itself, and learns of it only from its peers.
 
-// allowRaftIfProbed lets a starting node take part in raft once it has tried a handshake (a probe) with every peer
-// that could refuse it.
+// allowRaftIfProbed lets a starting node take part in raft once it has tried a handshake (a probe) with each peer.
+// The probes give the peers a chance to tell the node that it must stop.
 //
 // If a peer does not answer, the node normally stops waiting after about one heartbeat timeout, as raft itself
-// would. But a node that an admin has just recovered as the only member waits until all probes have finished. That
-// node needs no other node's vote to become the leader, so nothing but a probe would stop it if it must not serve.
+// would. The exception is a node that an admin has just recovered as the only member: it waits until all probes
+// have finished. Such a node can elect itself without any other vote, so only a probe can keep it from serving.
 func (l *Loop) allowRaftIfProbed() {
 	if isClosed(l.raftAllowed) {
 		return

@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// waitsForInit is a suffix that makes the initial nodes agree on the setting --auto-init. These nodes found a
-// cluster only if they all report the same list of initial nodes. A node without --auto-init appends the suffix to
-// its list (see FoundingTerms), so its list differs from that of a node with the flag. Without the flag, a new
-// cluster issues no keys until an admin initializes it.
+// waitsForInit keeps the initial nodes from founding a cluster if only some of them have the flag --auto-init.
+// (Without the flag, a new cluster issues no keys until an admin initializes it.)
 //
-// The wording does not describe that purpose, but must not change, because nodes of 0.14.0 compare it too.
+// Before founding a cluster, the nodes compare their lists of initial nodes as text. A node without the flag
+// appends waitsForInit to its list (see FoundingTerms), so the lists match only if the flags do.
+//
+// The constant's text is unrelated to this purpose, but must not change, because nodes of 0.14.0 compare it too.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"
 
 // FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.

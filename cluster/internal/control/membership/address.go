@@ -69,10 +69,11 @@ func (m *Manager) checkReplaced(ctx context.Context, r *clusterpb.JoinRequest, a
 	return nil
 }
 
-// checkAddress returns an error if the address in a join request belongs to another member. Raft would reject
-// that address too, but only after the node had been recorded in the table of nodes. If there is no conflict,
-// checkAddress returns the joining node's current address in raft's configuration, or "" if the node is not a
-// member.
+// checkAddress returns an error if the address in a join request belongs to another member. Otherwise it returns
+// the joining node's current address in raft's configuration, or "" if the node is not a member.
+//
+// Raft rejects a duplicate address too, but too late: by then, the join has already recorded the node in the table
+// of nodes.
 func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) {
 	servers, err := m.cfg.Peers.Servers(peers.All)
 	if err != nil {
@@ -90,9 +91,8 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 	return at, nil
 }
 
-// vacate frees the address to which the member in r wants to move. Raft's configuration may still list another
-// member at that address. If that other member is known to have moved away, vacate replaces its address with a
-// placeholder.
+// vacate frees the address to which a member asks to move. Raft's configuration may still list another member at
+// that address. If that other member is known to have moved away, vacate gives it a placeholder address.
 //
 // Raft does not allow two members with the same address. So without vacate, if n1 and n2 swapped addresses, each
 // would wait forever for the other to move first.

@@ -36,9 +36,9 @@ type applicant struct {
 // would move on while it waits for the slowest answer. The earlier answers would then be outdated, and a node that
 // has caught up would seem to lag.
 //
-// A node that knows that its clock is wrong is not promoted until the clock is corrected. But a node can know that
-// only if a majority of the voters agrees on the time. So while a voter is down, a node with a wrong clock may be
-// promoted.
+// A node that knows that its clock is wrong is not promoted until the clock is corrected. But a node knows that
+// only if a majority of the voters agrees on another time. While a voter is down, there may be no such majority, so
+// a node with a wrong clock may be promoted.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
 	for range pace.Ticks(ctx, promoteTick) {

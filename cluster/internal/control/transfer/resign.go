@@ -21,13 +21,13 @@ import (
 // election. Afterwards, the former leader gives the unissued keys in its buffer back to the cluster, through the
 // new leader.
 //
-// These are the faults of a running leader, and how long each pauses writes with the default timeouts:
+// With the default timeouts, a sick leader pauses writes for the following times:
 //
-//   - Its disk is slow, and a majority has disks that are ten times as fast: 2.5 s, plus the election.
-//   - A write to its log hangs: 6 s, because the leader steps down after 5 s.
-//   - It stops applying log entries, or cannot replicate them to a majority: 6 to 10 s.
-//   - A majority of the voters cannot forward requests to it, over either new or existing connections: 5 to 10 s.
-//     Writes that clients send directly to the leader do not pause.
+//   - 2.5 s plus the election, if its disk is slow, and a majority has disks that are ten times as fast.
+//   - 6 s if a write to its log hangs, because the leader steps down after 5 s.
+//   - 6 to 10 s if it stops applying log entries, or cannot replicate them to a majority.
+//   - 5 to 10 s if a majority of the voters cannot forward requests to it, over either new or existing connections.
+//     In this case, writes that clients send directly to the leader do not pause.
 
 const (
 	// A leader may be stuck for the longer of these two, and slow for half as long.
@@ -189,8 +189,9 @@ func slowestWrite(voters []peers.Member) time.Duration {
 // healthy followers that have applied as many entries as the leader. There must be at least one, and together with
 // the leader they must form a majority. For example, a cluster of five voters needs two such followers.
 //
-// With fewer such followers, any majority includes a voter that lags or is faulty, so the next leader would be
-// stuck too. An election would even do harm: if that voter is receiving a snapshot, the transfer would start over.
+// With fewer such followers, any majority includes a follower that lags or is faulty, so the next leader would be
+// stuck too. An election could even do harm: if that follower is receiving a snapshot, the new leader would have to
+// send the snapshot again from the start.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {

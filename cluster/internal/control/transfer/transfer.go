@@ -6,8 +6,9 @@
 // work.
 //
 // An unhealthy leader may be unable to write that entry, for example because its disk is too slow. Such a leader
-// reverses the order: it resigns first, and then returns its keys through the new leader. That order would not suit
-// a healthy leader, which may be shutting down, and may then have no successor or no time to wait for one.
+// reverses the order: it resigns first, and then returns its keys through the new leader. A healthy leader does not
+// use this order, because it may be shutting down. There may then be no new leader to take the keys, or no time to
+// wait for one.
 package transfer
 
 import (

@@ -89,8 +89,9 @@ func nextSteps(steps int, took time.Duration) int {
 	return max(min(fit, 2*steps, maxSteps), 1)
 }
 
-// awaitMembers pauses between two steps of building a secondary index, so that slow members can keep up. If some
-// member has not yet applied the log up to the given log index, awaitMembers sleeps for the duration limit.
+// awaitMembers pauses between two steps of building a secondary index, so that slow members can keep up. It pauses
+// only if some member has not yet applied the raft log up to the given position. The parameter limit is the length
+// of the pause.
 //
 // Raft commits an entry once it is stored, and does not wait until the members have applied it. So without the
 // pause, a slow member would fall further behind during the whole build, and stop being ready. The pause is

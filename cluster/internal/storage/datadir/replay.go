@@ -106,9 +106,9 @@ func (d *Dir) LastCommitted() (uint64, error) {
 
 // committedBefore returns a log index that is known to be committed, or 0 if it finds none.
 //
-// The evidence is the field CheckIndex of an entry: the index that the leader had applied when it created the
-// entry. A leader applies only committed entries. committedBefore searches from the index last back to the index
-// first, and returns the first CheckIndex that it finds.
+// It searches the given range of the log backwards, and returns the CheckIndex of the newest entry that has one.
+// CheckIndex is the index that the leader had applied when it created the entry. That index is committed, because a
+// leader applies only committed entries.
 func (d *Dir) committedBefore(last, first uint64) (uint64, error) {
 	for index := last; index >= first; index-- {
 		var log raft.Log

@@ -24,9 +24,11 @@ import (
 // ErrFull: there is too little free space.
 var ErrFull = errors.New("disk full")
 
-// maxReserve is the normal size of the reserve, which is the disk space that a node wants to keep free. On a small
-// disk, the reserve is at most a quarter of the disk. With less free space than the reserve, the disk counts as
-// full. Once half of the reserve is used up, the rest is only for writes that must succeed: votes, raft's own
+// maxReserve is the normal size of the reserve, which is the disk space that a node wants to keep free. If a
+// quarter of the disk is less than maxReserve, the reserve is that quarter.
+//
+// With less free space than the reserve, the disk counts as full. With less than half of the reserve, the disk
+// counts as completely full. The remaining space is then only for writes that must succeed: votes, raft's own
 // entries, and the flushes and compactions of committed data.
 const maxReserve = 64 << 20
 
@@ -213,9 +215,9 @@ func (g *Guard) Reserve() int64 {
 
 // Admit returns an error if the disk has too little space for the log to store these entries.
 //
-// Entries with commands are rejected if the disk is completely full, or if they would use up more than half of the
-// reserve (the space that a node keeps free; see maxReserve). Raft's own entries, which take only a few bytes per
-// election, are always accepted. So even if all disks are full, the cluster still has a leader, and reads work.
+// Entries with commands are rejected if the disk already counts as completely full, or would after storing them
+// (see maxReserve for the threshold). Raft's own entries, which take only a few bytes per election, are always
+// accepted. So even if all disks are full, the cluster still has a leader, and reads work.
 func (g *Guard) Admit(entries []*raft.Log) error {
 	commands, bytes := false, 0
 	for _, e := range entries {

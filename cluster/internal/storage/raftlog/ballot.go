@@ -89,9 +89,9 @@ func openBallots(path string, last *ballot) (*ballots, error) {
 	return b, nil
 }
 
-// set atomically stores the given values, such as raft's term and vote. It also stores batch, the sequence number
-// of the latest write to the write-ahead log. If a later start finds that the write-ahead log ends before that
-// write, the node knows that the log has lost entries.
+// set atomically stores the given values, such as raft's term and vote, together with the sequence number of the
+// write-ahead log's latest write (the parameter batch). If the write-ahead log ends before that write at a later
+// start, the node knows that the log has lost entries.
 //
 // If no value changes, set writes nothing, because a bbolt commit costs two syncs. That case is common: raft stores
 // the same term again at its start, and when a candidate loses an election.

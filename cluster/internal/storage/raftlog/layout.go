@@ -22,8 +22,8 @@ import (
 //
 // Formats 2 and 3 may have a last-write file, lastWriteName (last_write.go).
 //
-// The stub is a short text file. Its text must never change, because release 0.2.0 removes dirName if it finds any
-// other text.
+// The stub is a short text file, and its text must never change. If release 0.2.0 were started on a directory whose
+// stub has any other text, that release would delete the write-ahead log.
 const (
 	FileName      = "raft.db"
 	dirName       = "log"

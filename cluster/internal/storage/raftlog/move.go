@@ -17,8 +17,8 @@ import (
 // log that already has that format or a later one stays as it is. If Convert fails or is interrupted, the log keeps
 // its content, in the old format or a newer one.
 //
-// Convert calls the function room to check for disk space. That function must return an error if the bytes do not
-// fit.
+// The parameter room checks for disk space: it must return an error if the given number of bytes does not fit on
+// the disk.
 func Convert(dir string, format int, room func(bytes int64) error) error {
 	if err := Move(dir, room); err != nil || format < 3 {
 		return err

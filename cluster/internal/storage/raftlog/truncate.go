@@ -28,19 +28,18 @@ func Clear(log raft.LogStore) error {
 	return log.DeleteRange(first, last)
 }
 
-// Truncate deletes the log entries that an installed snapshot has replaced. end is the position of the snapshot's
-// last entry. There are three cases:
+// Truncate deletes the log entries that an installed snapshot has replaced. The parameter end is the index and term
+// of the snapshot's last entry. For a snapshot that ends at index 100 in term 5, the cases are:
 //
-//   - If the log's last entry has an earlier term than end, no entry can follow the snapshot, so Truncate deletes
-//     the whole log.
-//   - If the log contains the entry at end, or begins after it, Truncate changes nothing.
-//   - Otherwise Truncate deletes the entries up to end.Index, and keeps the later ones.
+//   - The log's last entry has a term below 5. No entry of the log can follow the snapshot, so Truncate deletes the
+//     whole log.
+//   - The log has entry 100 with term 5, or begins after index 100. Truncate changes nothing.
+//   - Otherwise Truncate deletes the entries up to 100, and keeps the later ones.
 //
-// In the last case, Truncate keeps the later entries even if the entry at end.Index conflicts with the snapshot,
-// because they may be valid. For example, a node of release 0.11.0 or earlier installs a snapshot at index 100,
-// deletes its entries up to 100, and appends valid entries from 101 on. After a restart, the deleted entries may
-// reappear, so the log has an outdated entry 100 followed by a valid entry 101. Keeping the later entries is safe
-// even if they were never committed; see identity.Roster.Supports.
+// In the last case, entry 100 may conflict with the snapshot, and yet the later entries may be valid. That happens
+// on a node of release 0.11.0 or earlier: it installs the snapshot, deletes its entries up to 100, and appends
+// valid entries from 101 on. After a restart, the deleted entries may reappear, including the outdated entry 100.
+// Keeping the later entries is safe even if they were never committed; see identity.Roster.Supports.
 func Truncate(log raft.LogStore, end Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

@@ -45,10 +45,10 @@ type voteStore struct {
 // SetUint64 stores a number. Two keys get special treatment:
 //
 //   - The term of a vote (VoteTermKey) is only kept in memory here. It is stored later, with the vote's candidate.
-//   - When a candidate stores a new current term (CurrentTermKey), SetUint64 stores the node's vote for itself in
-//     the same write. A separate write for the vote would delay the vote requests to the other nodes. Storing the
-//     vote early is correct, because a candidate stores a term only to begin an election, and always votes for
-//     itself next (electSelf in raft.go). When raft then stores that vote, nothing changes.
+//   - A new current term (CurrentTermKey) on a candidate is stored together with the node's vote for itself, in one
+//     write. A second write would delay the vote requests to the other nodes. Storing the vote early is correct,
+//     because a candidate stores a term only to begin an election, and always votes for itself next (electSelf in
+//     raft.go). When raft then stores that vote, nothing changes.
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	if bytes.Equal(key, VoteTermKey) {
 		s.term = value

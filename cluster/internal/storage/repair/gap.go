@@ -14,16 +14,16 @@ import (
 )
 
 // This file handles the log entries that follow a gap, which is a range of unreadable entries. Replaying them is
-// risky. Many commands only say how many keys to take, and which keys they get depends on all earlier entries,
-// including the lost ones. So the repair marks the entries after a gap. For a marked entry, the state machine
-// trusts only the keys that the entry names explicitly. Package keytable explains that rule.
+// risky. Many commands only ask for the next n keys, so without the lost entries, they may get different keys than
+// in the original run. The repair therefore sets the flag BehindGap on the entries after a gap. For such an entry,
+// the state machine trusts only the keys that the entry names explicitly. Package keytable explains that rule.
 //
 // The log has commands, but not their results. So a command that was originally refused, because of an entry that
 // is now lost, could succeed in the replay. The repair drops such a command if a later command shows that it was
 // refused (see dropOutbidLinks). Even so, the replay can differ from the original run:
 //
-//   - A lost entry gave the name "sale" to Ann, as a link or as a key, and Bob's later request for the alias "sale"
-//     was refused. After the repair, Bob has the link.
+//   - A lost entry gave "sale" to Ann, as a link's alias or as an issued key. So Bob's later request for a link
+//     with the alias "sale" was refused. In the replay, Bob's request succeeds.
 //   - A lost entry created a link, and the log also has a retry of that request. After the repair, the retry
 //     creates the link under a different key, which another caller may hold.
 //   - The batches of voucher codes that were issued after the gap are lost. The log records only the size of a
@@ -153,16 +153,15 @@ func (t tail) dropOutbidLinks() {
 	}
 }
 
-// markLostLeases preserves links whose key was leased (reserved by the leader) in a log entry that is now lost. It
-// sets LeaseLost on the commands that create these links, so that the state machine accepts the key without a
-// lease.
+// markLostLeases preserves links whose key was leased (reserved by the leader) in a log entry that is now lost.
 //
-// This concerns commands in which a client names a key that it took earlier, but has no receipt (a signed proof of
-// that). The state machine accepts such a command only if it knows a lease of the key. To find the commands that
-// would now fail, markLostLeases replays the whole log as a dry run, and looks for keys that end up without a link.
+// A client can take a key first, and create a link with that key later. If the client presents no receipt (a signed
+// proof that it took the key), the state machine accepts the command only if it knows the key's lease. So
+// markLostLeases replays the log as a dry run, to find such commands whose key ends up without a link. It sets
+// LeaseLost on these commands, which makes the state machine accept the key without a lease.
 //
-// Such a failure has two possible causes: the key's lease is lost, or the client guessed the key and was refused
-// originally too. markLostLeases cannot tell which, so it assumes a lost lease, and marks the command.
+// A command also fails in the dry run if the client merely guessed the key, and was refused originally too.
+// markLostLeases cannot tell that from a lost lease, so it marks that command as well.
 func (t tail) markLostLeases(machine *fsm.Machine, log iter.Seq[fsm.LogEntry]) {
 	isUnproven := func(c *pb.Command) bool {
 		return c.GetCreateLink().GetTakenKey() != "" && len(c.GetCreateLink().Receipt) == 0

@@ -30,8 +30,9 @@
 // Damage to the following needs a recovery:
 //
 //   - The file node.json, if the cluster has had other members.
-//   - A log entry that is not applied yet, or the end of the log. The writes in the lost entries are gone. So are
-//     all later batches of voucher codes, and the links in any key space or domain that a lost entry had created.
+//   - A log entry that is not applied yet, or the end of the log. The writes in the lost entries are gone, and so
+//     are all later batches of voucher codes. If a lost entry created a key space or a domain, the links in that
+//     key space or domain are gone too.
 //   - The whole folder raft/. The writes since the state was last saved are gone. After a clean stop, there are no
 //     such writes.
 package repair
@@ -270,7 +271,8 @@ func (p *Plan) Only() *pb.Node {
 }
 
 // ReplaceMetadata writes a new metadata file for the node's snapshot if the old file is lost, and reports whether
-// it did so. It does nothing if the cluster has other members.
+// it did so. It does nothing if the cluster has other members: the metadata must say which members vote, and the
+// state does not reliably tell that.
 //
 // Without the metadata, raft does not know of the snapshot, and cannot start if the log's first entries were
 // compacted. For example, the log begins at entry 401, and the metadata of the snapshot at 500 is lost, so raft
