@@ -67,9 +67,9 @@ func (m *Machine) Initialized() bool {
 //   - Initialize, and a restore.
 //   - Signing in and out, so that the web UI can tell people what to do.
 //   - Creating an admin token for 'kgs token recover', because an init and a restore need an admin token.
-//   - BurnKeys. After the cluster was recovered from one surviving node, the other nodes use this command to report
-//     the keys that they issued. The cluster may be uninitialized at that point, because the survivor may have lacked
-//     the log entry with Initialize.
+//   - BurnKeys, with which a node that a recovery left behind reports the keys that it issued. A recovery continues
+//     the cluster from one surviving node. If that node lacked the log entry with Initialize, the cluster is
+//     uninitialized when the report arrives.
 func NeedsInit(cmd *pb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_Initialize, *pb.Command_RestoreBackup, *pb.Command_BurnKeys:

@@ -13,10 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// recoverCluster continues a cluster with a single surviving node. This node may lack the last log entries, and
-// those entries may have issued keys. So recoverCluster marks as used all keys that those entries could have
-// issued: the keys in unused_keys, and a margin of keys that this node has not generated yet. A restore of another
-// cluster's backup does the same.
+// recoverCluster continues a cluster with a single surviving node. This node may lack the last log entries, and those
+// entries may have issued keys. So recoverCluster marks as used all keys that those entries could have issued: the
+// free keys in unused_keys, and as a safety margin, a number of the keys that would have been added to that table
+// next. A restore of another cluster's backup does the same.
 //
 // recoverCluster also keeps callers from giving back keys that they took before the recovery. A caller may already
 // have given such a key back in a lost entry, and a second caller may have received it since. So the receipts from

@@ -27,8 +27,8 @@ func ReplaysKeys(result *pb.Result) bool {
 //
 // Before the call, this node must have applied everything that was committed before the retry arrived.
 //
-// In the first three cases, the refusal has the code NOT_RETURNABLE, which normally refuses a return of keys. For a
-// command that issues keys, the code has no other use, so it can stand for [ErrKeysReturned] there. A new code would
+// In the first three cases, the refusal has the code NOT_RETURNABLE, which here means [ErrKeysReturned]. Elsewhere,
+// that code refuses an attempt to return keys, but the command shows which meaning applies. A separate code would
 // break rolling upgrades: a node of an older release would report the unknown code as an internal error, and that
 // node's clients would retry.
 func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, error) {
@@ -76,9 +76,9 @@ func (m *Machine) CheckReplay(cmd *pb.Command, result *pb.Result) (*pb.Result, e
 //   - The key space was small (under ten billion keys) when it was created, and log entries may have been lost
 //     since the answer was stored (see [dedup.InDoubt]).
 //
-// In the second case, a retried request for keys is not refused, but simply gets new keys. A retried CreateLink must
-// not get a new key, because the link from the first attempt still exists. For example, a repeated import would
-// silently create a second link for each row.
+// In the second case, a request for keys would simply get new keys. But CreateLink has to be refused, because the
+// link from the first attempt still exists, and a new key would mean a second link. For example, repeating an import
+// would silently duplicate every link.
 func (m *Machine) checkLinkReplay(op *pb.CreateLink, result *pb.Result) (*pb.Result, error) {
 	if op.Alias != "" || op.TakenKey != "" || result.Found {
 		return result, nil

@@ -29,9 +29,9 @@ type IsSmall func(keyspace string) bool
 // An answer is in doubt if it was stored before either of these events:
 //
 //   - The latest recovery or restore that may have lost log entries.
-//   - A suspicious report after a split brain (ClusterState.OverlapReportedAt). The losing side reported a key that
-//     an admin had excluded from being issued, but this side had already used that key. The admin may have excluded
-//     the key because another caller has it.
+//   - A sign that both sides of a split brain have issued the same key (ClusterState.OverlapReportedAt). The sign is
+//     a key that this side has used and has not excluded, but that an admin of the losing side has excluded from
+//     being issued. That admin may have excluded the key because another caller has it.
 func InDoubt(state *pb.ClusterState, index uint64) bool {
 	certainFrom := state.OverlapReportedAt
 	if n := len(state.Recoveries); n > 0 {

@@ -109,10 +109,10 @@ func (f *Filter) encodeResult(cmd *pb.Command, result *pb.Result) []byte {
 // the client sent. For a command that changes a voucher code, recordKey appends a hash of the request (its
 // fingerprint).
 //
-// Such a command stores a record only if it is refused. If it succeeds, the table of codes answers its retries, and
-// its idempotency key stays free for a different request. For example, a redemption with the idempotency key K
-// succeeds, and another request then stores a record under K. Without the fingerprint, a retry of the redemption
-// would find that record, and be refused for reusing K.
+// The fingerprint keeps the command from finding the record of another request. When a change of a voucher code
+// succeeds, it stores no record, because the table of codes can answer its retries. (Only a refusal stores one.) So
+// after a redemption with the idempotency key K has succeeded, another request can still store a record under K.
+// Without the fingerprint, a retry of the redemption would find that record, and be refused for reusing K.
 func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
 	key := cmd.Idempotency
 	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {
@@ -146,8 +146,9 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 }
 
 // EstimateReissued initializes ClusterState.ReissuedTo when a cluster upgrades to command set 7, the first that
-// maintains this field. ReissuedTo is a log index. Keys that were issued up to that index may have been returned
-// and issued to another caller since, so a retry must not get them from a stored answer.
+// maintains this field. A caller can return a key, and kgs later issues the key to another caller. A retry of the
+// first request must then not get the key from the stored answer. ReissuedTo is the log index up to which stored
+// answers may have such keys.
 //
 // Earlier command sets did not record that index, so EstimateReissued has to estimate it. A returned key is issued
 // again only after a waiting time, the quarantine. So only answers that are older than the quarantine can be
@@ -256,12 +257,12 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetKeyRequests deletes the stored answers to requests for keys, if their log index is above committed. A retry
-// of such a request then gets new keys.
+// ForgetKeyRequests deletes the stored answers to requests for keys, if the answers come after the given log index. A
+// retry of such a request then gets new keys.
 //
-// ForgetKeyRequests is called when a cluster is recovered from one surviving node, and committed is the last index
-// that is known to be committed. The survivor's later entries may never have reached the lost nodes. Those nodes may
-// then have issued the keys of these entries to other callers, so a retry must not get the same keys.
+// ForgetKeyRequests is called when a cluster is recovered from one surviving node, with the last index that is known
+// to be committed. The survivor's later entries may never have reached the other nodes. Those nodes may then have
+// issued the same keys to other callers, so a retry must not get these keys.
 func (f *Filter) ForgetKeyRequests(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {

@@ -29,11 +29,11 @@ const ExcludedPrefixSize = 4 + 1
 // ExcludedKey returns the database key for a row of the table excluded_keys. Each row names one excluded key, which
 // kgs must never issue.
 //
-// A key space has one tier for each length of its keys. id is the id of the first tier. nth says which tier has the
-// excluded key, counted from 0, and pos is the excluded key's position in that tier.
+// A key space has one tier for each length of its keys. The arguments are the id of the key space's first tier, the
+// number of the excluded key's tier (counted from 0), and the excluded key's position in that tier.
 //
-// The row does not use the id of the nth tier, because that tier may not exist yet: an admin can exclude a key of
-// 7 characters while the key space still has only keys of 6.
+// The row cannot simply use the id of the excluded key's tier, because that tier may not exist yet: an admin can
+// exclude a key of 7 characters while the key space still has only keys of 6.
 func ExcludedKey(id uint32, nth int, pos uint64) []byte {
 	key := binary.BigEndian.AppendUint32(make([]byte, 0, ExcludedPrefixSize+8), id)
 	return binary.BigEndian.AppendUint64(append(key, byte(nth)), pos)

@@ -14,10 +14,10 @@ import (
 const (
 	// DomainIDPrefix starts the IDs of links outside the default domain.
 	DomainIDPrefix = "~"
-	// DomainRowPrefix starts the IDs of marker rows in the table links. For example, creating the link "jobs" in a
-	// domain other than the default domain also writes the marker "~~jobs". The marker says that some such domain has
-	// or had a link with that key. So a lookup can learn this from one row, instead of trying every domain. A marker
-	// is encoded like a deleted link, and sorts after all links.
+	// DomainRowPrefix starts the IDs of marker rows in the table links. A marker says that a key has or had a link in
+	// some domain other than the default domain. For example, creating the link "~example.com/jobs" also writes the
+	// marker "~~jobs". So one lookup tells whether any of these domains has used the key "jobs". A marker is encoded
+	// like a deleted link, and sorts after all links.
 	DomainRowPrefix = "~~"
 )
 

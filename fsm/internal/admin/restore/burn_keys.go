@@ -34,9 +34,9 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn marks the keys of one tier (a key space's keys of one length) as used, so that they are not issued after the
-// restore. It covers the positions (key numbers) below a limit, which is planned.row.HighWaterMark. spare.go
-// describes which of these keys are freed again.
+// burn marks the free keys of one tier (a key space's keys of one length) as used, so that they are not issued after
+// the restore. It marks only the positions (key numbers) below a limit, planned.row.HighWaterMark. The restore later
+// frees some of these keys again; see spare.go.
 //
 // The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For example,
 // if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for [100, 150)
@@ -86,10 +86,9 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 // mergeUsed merges one of this cluster's rows of used_keys into the draft. Only rows above the burn limit
 // matter: if the backup does not have such a row, mergeUsed adds it as burned.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the restore replaces this cluster's key spaces with the backup's, drop this row of used keys. The row names
-	// its keys by number, and the numbers will stand for different keys afterwards. Dropping the row is safe. If the
-	// cluster really issued these keys, the restore will be refused at its end. Otherwise a leader only reserved
-	// them, and nobody has received them.
+	// A row of used_keys names its keys by number. If the restore replaces this cluster's key spaces with the
+	// backup's, these numbers will stand for different keys, so drop the row. No issued key is forgotten that way:
+	// such a restore succeeds only if a leader merely reserved the row's keys, and nobody received them.
 	//
 	// Older releases could restore without a job (no BeginRestore), and then kept the row. A node that replays such a
 	// restore from the log must keep the row too, or its state would differ from that of the other nodes.

@@ -30,12 +30,12 @@ type plannedSpace struct {
 	reached uint64
 }
 
-// continueSpace merges two rows that describe the same tier (a key space's keys of one length), and returns the
-// tier's row after the restore. It takes this cluster's row (own), and the backup's row (backed), which may be nil.
+// continueSpace returns the row of a tier (a key space's keys of one length) after the restore. It merges this
+// cluster's row for the tier, `own`, with the backup's row, `backed`, which may be nil.
 //
-// The result is mostly a copy of own. But its HighWaterMark (the number of the next new key) is the higher of the two
-// rows' values, so that new keys begin after the keys of both the cluster and the backup. Keys that the leader has
-// reserved in its buffer will never be issued, so the result counts them as lost.
+// The result is mostly a copy of the cluster's row. But its HighWaterMark (the number of the next new key) is the
+// higher of the two rows' values, so that new keys begin after the keys of both the cluster and the backup. The keys
+// in the leader's buffer will never be issued, so the result counts them as lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -182,13 +182,14 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The restore's report promises that no key below the reported HighWaterMark will be issued. An admin who has
-	// restored the backup of a lost cluster relies on that, to check that the lost cluster's keys all lie below the
-	// mark.
+	// The restore reports a HighWaterMark to the admin, and promises that no key below this position will be issued.
+	// After restoring the backup of a lost cluster, the admin can thus check that none of that cluster's keys will be
+	// issued again.
 	//
-	// But the restore may leave some keys below the row's mark free (s.spared), which would break the promise. So
-	// report the first free position instead. This is needed for a backup of another cluster with the same key spaces
-	// (see related.go), and for a suspended key space that keeps some free keys (s.keeps).
+	// Normally, the report just has the row's HighWaterMark. But the restore may leave some lower positions free
+	// (s.spared). In two cases, report the first free position instead, to keep the promise: if the backup is from
+	// another cluster with the same key spaces (see related.go), and if the key space is suspended and keeps some
+	// free keys (s.keeps).
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if (s.reached > 0 || s.keeps > 0) && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

@@ -26,13 +26,12 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// burnedRow returns a row of used_keys that marks the positions (key numbers) up to end as burned, which means that
-// their keys are never issued.
+// burnedRow returns the value for a row of used_keys that marks a range of keys as burned: they are never issued. The
+// argument is the position (key number) at which the range ends.
 //
-// The row must name the log entry that burned the keys. A restore normally spans several entries, from BeginRestore
-// to RestoreBackup, and the row names the first of these (c.job). It cannot name the last, because a replica may
-// build the row in the background, before that entry exists. If the restore has no BeginRestore, the row names the
-// entry with RestoreBackup.
+// The row records which log entry burned the keys. Normally, that is BeginRestore, the first entry of the restore
+// (c.job). The last entry, RestoreBackup, may not exist yet when a replica builds the row in the background. So the
+// row names RestoreBackup only if the restore had no BeginRestore.
 func (c current) burnedRow(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -56,9 +55,9 @@ func (c current) burnedRow(end uint64) *pb.Used {
 
 // tombstone returns the row that marks a link as deleted by the restore. The row keeps the link's key reserved.
 //
-// The row needs a time of deletion. That cannot be the end of the restore, because a replica may build the row
-// earlier, in the background. So it is the time at which the restore began (c.job), or the link's time of creation if
-// that is later. If the restore has no job, that is, no BeginRestore, it is the current time.
+// The row's time of deletion is the time at which the restore began (c.job), or the link's time of creation if that
+// is later. The end of the restore would not work, because a replica may build the row earlier, in the background. A
+// restore without the command BeginRestore has no job, and uses the current time.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {
@@ -69,13 +68,13 @@ func (c current) tombstone(link *pb.Link) *pb.Link {
 
 func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= version }
 
-// isBehind reports whether the backup with header h is newer than the cluster's log. h comes from this same
-// cluster, so true means that the cluster has lost log entries.
+// isBehind reports whether this cluster has lost log entries, as shown by one of its own backups that is newer than
+// its log. h is the backup's header.
 //
-// isBehind compares two counters: the log index, and NextLease, which counts the batches of reserved keys. The
-// cluster's counters keep growing during the restore, which can hide the loss. For example, the backup was taken at
-// index 1,000, and the log ends at 990. Uploading the backup adds 50 entries, so the log now seems to be ahead.
-// isBehind therefore also checks the values that the counters had when the restore job began.
+// The backup is newer if it has a higher log index or a higher NextLease, which counts the batches of reserved keys.
+// But the cluster's values keep growing during the restore, which can hide the loss. For example, the backup was
+// taken at index 1,000, and the log ends at 990. Uploading the backup adds 50 entries, so the log now seems to be
+// ahead. isBehind therefore also compares the backup with the cluster's values from the start of the restore.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if job := c.job; job.GetNextLease() != 0 && (lostlog.IsLonger(h, job.Index-1, job.EmptyEntries) || h.NextLease > job.NextLease) {
 		return true
@@ -105,10 +104,9 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 
 // isPristine reports whether this cluster has never issued a key or created a link.
 //
-// While a restore is still being prepared in the background, isPristine ignores keys, and checks only for links. At
-// that stage, the state does not show whether keys were issued: the leader has reserved keys for its buffer, and
-// these are recorded as used even if nobody has received them. The leader gives the unissued keys back just before it
-// completes the restore, and from then on isPristine checks the keys as well.
+// While a restore is being prepared in the background, isPristine checks only for links. Keys would give a false
+// alarm, because the keys in the leader's buffer are recorded as used even if nobody has received them. The leader
+// gives these keys back just before it completes the restore, and isPristine then checks for keys too.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

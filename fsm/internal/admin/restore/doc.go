@@ -40,9 +40,10 @@
 //
 // Prepared and unprepared replicas must get the same rows. A replica prepares its draft before the entry with
 // RestoreBackup exists, so no large table may depend on that entry. For example, the rows that mark deleted links
-// (tombstones) and burned keys get the time and index of BeginRestore instead. Still, every decision, including how
-// many keys to burn, is made when RestoreBackup is applied. The replicas compare a hash of all rows, so a replica
-// whose preparation went wrong stops.
+// (tombstones) and burned keys get the time and index of BeginRestore instead.
+//
+// A draft is only provisional: every decision, including how many keys to burn, is made when RestoreBackup is
+// applied. The replicas then compare a hash of all rows, so a replica whose preparation went wrong stops.
 //
 // A link gets the backup's fields, but keeps the cluster's count toward its visit limit if that is higher (see
 // visits.go). So a one-time link that was used after the backup stays used up, as a redeemed voucher stays spent.
@@ -85,20 +86,18 @@
 // It refuses to do so if it has ever issued a key, excluded a key or created a link, because those keys would have
 // other positions in the backup's key spaces.
 //
-// This cluster cannot know how many keys the other cluster issued after the backup. The admin can supply that
-// knowledge as a floor: a position below which no key will be issued. There are two rules for floors:
+// This cluster cannot know how many keys the other cluster issued after the backup. The same is true of this
+// cluster's own backup if the backup is newer than the log, because the cluster has then lost log entries (see
+// package lostlog). In both cases, the admin can set a floor: a position below which no key will be issued.
 //
-//   - Before command set 20, the restore is refused unless the admin has set a floor for each key space.
-//   - The admin can set a general floor, for all key spaces that have no floor of their own. If that floor would use
-//     up all keys of one key space, the restore is refused. kgs does not guess a lower floor for that key space.
+// Before command set 20, such a restore is refused unless each key space has a floor. From command set 20 on, floors
+// are optional, and the restore counts as a disaster: an event after which callers may hold keys that the log does
+// not show. Any other restore with a floor is a disaster too. After a disaster, the restore burns a wide margin, and
+// small key spaces issue no keys until an admin resumes them (package disaster).
 //
-// The second rule applies to any backup. The first also applies to this cluster's own backup if the backup is newer
-// than the log, that is, if it includes the effects of log entries that the cluster has lost (see package lostlog).
-//
-// From command set 20 on, neither such a backup nor another cluster's needs a floor. Instead, the restore counts as a
-// disaster: an event after which callers may hold keys that the log does not show. Any restore with a floor is a
-// disaster too. After a disaster, the restore burns a wide margin, and small key spaces issue no keys until an admin
-// resumes them (package disaster).
+// With any backup, the admin can set a general floor, for all key spaces that have no floor of their own. If that
+// floor would use up all keys of one key space, the restore is refused. kgs does not guess a lower floor for that key
+// space.
 //
 // # Related backups
 //
@@ -112,7 +111,8 @@
 //     that the other lacks, the restore is refused.
 //   - Keys that only a newer backup shows as issued count as burned.
 //
-// The safety margin starts at the backup's high-water mark, not at B's. So if B restores several related backups,
-// their margins overlap instead of adding up: only the margin above the highest mark counts. However, each further
-// restore also burns the keys that B has generated but not issued, about 1 % of a small key space.
+// A may have issued keys after the backup, so the restore burns a safety margin. The margin starts at the backup's
+// high-water mark, not at B's. So if B restores several related backups, their margins overlap instead of adding up.
+// However, each further restore also burns the keys that B has generated but not issued, about 1 % of a small key
+// space.
 package restore

@@ -85,9 +85,9 @@ func (p *plan) costs() []burn.Cost {
 // (PermutationKey). A real restore compares secrets to tell whether the backup and the cluster have the same key
 // spaces. But an estimate has only headers, which omit the secrets.
 //
-// The made-up secret is the time at which the cluster's first key space was created, in milliseconds. That works
-// because all real secrets derive from the first key space's secret. If two headers agree on that time to the
-// millisecond, they almost certainly agree on the real secrets too.
+// As the made-up secret, each copy gets the time at which the header's first key space was created. If two headers
+// agree on that time to the millisecond, they almost certainly have the same first key space. They then share all
+// real secrets too, because these derive from the first key space's secret.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

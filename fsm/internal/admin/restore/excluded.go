@@ -17,9 +17,9 @@ import (
 // An exclusion is a key that an admin has told the cluster never to issue. A restore keeps the exclusions of both the
 // cluster and the backup. If both exclude the same key, the cluster's row wins.
 //
-// An exclusion is stored as the key's position (its number in the key space). In other key spaces, that position
-// would stand for another key. So if the cluster has exclusions, a restore may not replace the cluster's key spaces
-// with the backup's.
+// An exclusion is stored as the key's position (its number in the key space). If a restore replaced the cluster's key
+// spaces with different ones from the backup, that position would stand for another key. So a cluster that has
+// exclusions refuses such a restore.
 
 // tierID identifies a tier (the keys of one length) as the rows of excluded_keys do.
 type tierID struct {
@@ -165,11 +165,12 @@ func (e *edit) recountExclusions(tiers []*plannedSpace) {
 	}
 }
 
-// countClaimed counts the keys that are both excluded (barred from being issued) and in use as aliases (keys that
-// users chose for their links). For example, the cluster may have excluded a key that is an alias in the backup.
+// countClaimed counts the excluded keys (keys that an admin has barred from being issued) that are also aliases (keys
+// that users chose for their links). For example, the cluster may have excluded a key that is an alias in the backup.
+// Such a key already counts as used, so the caller must not count it a second time.
 //
-// row describes the keys of one length. countClaimed looks only at its positions (key numbers) from row.HighWaterMark
-// on, which the cluster has not reached yet. The parameter excluded is the number of excluded keys in that range.
+// The count covers one key length, which row describes, and only the keys that the cluster has not reached yet: the
+// positions (key numbers) from row.HighWaterMark on. The last argument is the number of excluded keys in that range.
 //
 // Clients' writes wait during the count, so it must be quick. countClaimed scans either excluded_keys or used_keys,
 // whichever has fewer rows in the range, and looks up each key in the other table.

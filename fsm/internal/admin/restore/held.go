@@ -11,8 +11,9 @@ import (
 // printed it, but has not created its link yet. The restore marks that key as burned in used_keys, so that the key is
 // never issued again. But the mark would also prevent the caller from creating the link.
 //
-// So the restore keeps the lease, the row of used_keys that shows that a leader reserved the key for issuing. It
-// copies that row to the table held_keys. A key in held_keys may still get its first link.
+// So the restore also remembers which keys callers may have taken. These are the keys that a leader reserved for
+// issuing, and each such reservation (a lease) has a row in used_keys. The restore copies these rows to the table
+// held_keys. A key in held_keys may still get its first link.
 
 // keepsLeases reports whether the current links and tombstones show which keys have had a link.
 func (p *plan) keepsLeases() bool {

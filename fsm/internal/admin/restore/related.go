@@ -65,15 +65,15 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.setBurnLimits(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueTier handles a key space that has grown to longer keys in the backup, but not in this cluster. For
-// example, this cluster has only keys of 6 characters, and the backup also has keys of 7. row is then the backup's
-// row for length 7, and previous is the row that the restore has planned for length 6.
+// continueTier handles a key space that has grown to longer keys in the backup, but not in this cluster. For example,
+// this cluster has only keys of 6 characters, and the backup also has keys of 7. The first argument is then the
+// backup's row for length 7, and the second is the row that the restore has planned for length 6.
 //
-// continueTier updates row as if the key space had grown in this cluster:
+// continueTier updates the row for length 7 as if the key space had grown in this cluster:
 //
-//   - row gets the settings of previous.
-//   - row skips its first previous.NextBurned keys. That number is a debt from an earlier recovery, restore or floor,
-//     which had to give up more keys than length 6 had left.
+//   - The row inherits the settings of length 6.
+//   - The row skips its first keys if necessary. An earlier recovery or restore, for example, may have had to give up
+//     more keys than length 6 had left. previous.NextBurned is the remainder, which length 7 must give up.
 func continueTier(row, previous *pb.Keyspace) {
 	spacerow.Inherit(row, previous)
 
@@ -123,14 +123,14 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// marginBase chooses where the safety margin begins. The margin is the extra keys that a restore marks as used, in
-// case they were issued without a record. It begins at the HighWaterMark of the returned row, which is normally the
-// parameter row itself.
+// marginBase returns the row at whose HighWaterMark the safety margin begins. The margin is the extra keys that a
+// restore marks as used, in case they were issued without a record. Normally, marginBase just returns its first
+// argument.
 //
-// The exception is a related backup, which comes from another cluster with the same first key space (see the top of
-// this file). This cluster's log records all keys that this cluster issued, so the margin only has to cover what the
-// other cluster issued after the backup. marginBase therefore returns the backup's row. As a result, if an admin
-// restores several related backups, their margins overlap instead of adding up.
+// For a related backup, marginBase returns the backup's row instead. Such a backup comes from another cluster with
+// the same first key space (see the top of this file). This cluster's own keys are all recorded in its log, so the
+// margin only has to cover what the other cluster issued after the backup. As a result, if an admin restores several
+// related backups, their margins overlap instead of adding up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row

@@ -13,13 +13,12 @@ import (
 // them (marks them as used). Both the cluster and a backup can hold such reports. A restore keeps the reports of
 // both, and a key that either has burned stays burned.
 //
-// Keeping just the burned keys would not be enough, because some reported keys are still waiting to be burned. For
-// example:
+// The restore must keep the reports themselves, because some reported keys cannot be burned yet. For example:
 //
 //   - The report is about a key space that the cluster lacks, but that the backup may have.
-//   - The report is about a new tier (a key space's keys of one length). A new tier first searches the links for keys
-//     that users have chosen, and burns the reported keys after that search. If a restore interrupts the search, the
-//     tier starts over, and still needs the report.
+//   - The report is about a new tier (a key space's keys of one length). A new tier must first find out which of its
+//     keys are already in use as aliases, and burns the reported keys only after that search. If a restore interrupts
+//     the search, the tier starts over, and still needs the report.
 
 // finishReportedKeys adds this cluster's reported keys to the backup's.
 func (e *edit) finishReportedKeys(t store.Table) {

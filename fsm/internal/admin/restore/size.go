@@ -16,10 +16,12 @@ const (
 	compactionFactor = 2
 )
 
-// Size estimates the disk space of the state after a restore: the rows of the backup, plus the rows that the restore
-// keeps from the cluster. To estimate the second part, Size reads the cluster's rows. Measuring the store's files
-// would not work: they omit rows that are still in memory, and do not tell how many links the restore will replace
-// with tombstones (rows that mark a link as deleted).
+// Size estimates how much disk space the state will take after a restore. That state consists of the backup's rows,
+// plus the rows that the restore keeps from the cluster.
+//
+// Size reads the cluster's rows, because the size of the store's files would mislead. The files lack rows that are
+// still in memory. They also do not show how many links the restore will replace with tombstones (rows that mark a
+// link as deleted).
 //
 // For some tables, a restore merges the cluster's rows with the backup's. Size assumes that the cluster still has
 // all of the backup's rows in such a table, and so adds only the amount by which the cluster's table is larger.

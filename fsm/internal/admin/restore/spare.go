@@ -32,11 +32,11 @@ const maxSpared = 8192
 
 // maySpare reports whether the restore may leave skipped keys free, instead of marking them as used. Each new leader
 // skips some keys before it starts to issue keys, and normally the log proves that nobody received the skipped keys.
-// own is the cluster's row for one key space and key length, and backed is the backup's row for the same.
+// The arguments are the cluster's row and the backup's row for one key space and key length.
 //
-// The log proves nothing if keys may also have been issued in lost entries or by another cluster. So maySpare returns
-// false at any sign of that, for example if the backup is newer than the log, or if the admin has asked to give up
-// all keys below a position (a floor).
+// But lost log entries or another cluster may have issued the skipped keys. So maySpare returns false at any sign of
+// that. One sign is a backup that is newer than the log. Another is that the admin has set a floor, that is, asked to
+// give up all keys below a position.
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
 	return p.now.job != nil &&

@@ -42,9 +42,9 @@ func Revoked(view *store.View) (all []*pb.RevokedToken, err error) {
 // RestoreRevoked revokes the tokens that a backup lists as revoked, and records them in ended_tokens so that
 // nobody can register them again.
 //
-// RestoreRevoked revokes even the cluster's last admin token, and the leader then creates a new one. That can
-// happen in a new cluster whose only admin token came from the nodes' settings, if the backup lists that same token
-// as revoked.
+// Unlike Revoke, RestoreRevoked revokes even the cluster's last admin token. For example, a new cluster got its only
+// admin token from the nodes' settings, and the backup lists that token as revoked. The leader then creates a new
+// admin token.
 func (t *Table) RestoreRevoked(listed []*pb.RevokedToken) {
 	if !t.tx.Uses(cmdset.RestoredRevocations) || len(listed) == 0 {
 		return

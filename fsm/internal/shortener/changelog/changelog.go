@@ -111,9 +111,9 @@ const (
 	maxHeader   = 1 + binary.MaxVarintLen64 + 3*binary.MaxVarintLen32
 )
 
-// New returns an empty log, which has all changes from the first entry on. It keeps them in
-// chunks of chunkSize bytes, and drops the oldest chunk when there are too many. keep is the maximum number of
-// chunks.
+// New returns an empty Log that records changes from the first raft log entry on. The Log stores the changes in
+// chunks of chunkSize bytes. The second argument is the maximum number of chunks; beyond that, the Log drops the
+// oldest chunk.
 func New(chunkSize, keep int) *Log {
 	return &Log{chunk: chunkSize, keep: keep, floor: Through(0)}
 }

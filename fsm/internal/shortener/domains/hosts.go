@@ -104,9 +104,9 @@ func (t *Table) PublishedHosts() Hosts { return *t.publishedHosts.Load() }
 // RestoredHosts returns the remembered host names after a restore, or nil if there are none. It merges the
 // cluster's lists with the backup's, because short URLs with any of these hosts may have been printed.
 //
-// The exception is a host that the backup lists, if the cluster has ever had links in a domain of that name. An admin
-// may have added that domain after the backup was taken, and perhaps deleted it again. The backup's entry is then
-// outdated, so RestoredHosts ignores it.
+// RestoredHosts ignores a host from the backup's lists if the cluster has ever had links in a domain of that name.
+// The backup's entry may then be outdated. For example, the backup lists a.example as deleted, but an admin has since
+// added that domain again and created links in it.
 func RestoredHosts(current schema.Reader, backed *pb.Hosts) (*pb.Hosts, error) {
 	own := &pb.Hosts{}
 	if err := schema.ReadRow(current, store.Meta, schema.HostsKey, own); err != nil {

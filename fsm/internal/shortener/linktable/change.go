@@ -51,7 +51,8 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 // linkFor returns the link that a command wants to change. It returns a refusal instead in three cases:
 //
 //   - The link does not exist.
-//   - The link belongs to somebody else, or to nobody. The parameter "as" names the caller; "" skips this check.
+//   - The caller, named by the parameter "as", is not the link's owner, or the link has no owner. An empty name skips
+//     this check.
 //   - The link's version differs from *version. A nil version skips this check.
 func (t *Table) linkFor(key, as string, version *uint64) (*pb.Link, *pb.Result) {
 	link := t.tx.Link(key)

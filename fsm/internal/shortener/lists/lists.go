@@ -143,9 +143,12 @@ func (l *listing) fill(list *Page) error {
 	return err
 }
 
-// search passes the links of a source to the callback, until it reaches the given maximum or the callback refuses a
-// link. A link that does not match is passed as nil. It returns the position after which to continue, or "" at the
-// end.
+// search reads the links of s in order, starting after the given position, and calls the callback for each. For a
+// link that does not match the query, the callback gets the key and a nil link.
+//
+// search stops when the callback returns false, or after reading the given maximum number of links. Deleted links are
+// skipped, but count a little toward that maximum (see tombstonesPerLink). search returns the position after which
+// the next call should continue, or "" if no links are left.
 func (l *listing) search(s source, after string, most int, take func(key []byte, link *pb.Link) bool) (next string, err error) {
 	left, last := most*tombstonesPerLink, []byte(nil)
 	var failed error

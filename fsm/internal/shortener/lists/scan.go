@@ -13,10 +13,10 @@ import (
 //     the link in a scan, but the search can stop once it has enough matches.
 //   - Scan all links by key, and sort the matches. This search cannot stop early.
 //
-// So a caller starts with the index, and switches to a scan once it has read Progress.ScanAfter links. By then the
-// caller may have some matches, which the scan should not return again. So the caller can limit the scan with a
-// Window. For example, if a search for the newest links has got back as far as March, the Window selects only older
-// links.
+// So a caller starts with the index, and switches to a scan if the search takes long: after it has read
+// Progress.ScanAfter links. The scan should not return the matches that the caller already has, so the caller can
+// limit the scan with a Window. For example, a search from newest to oldest has reached the links from March. The
+// Window then selects only the links that are older.
 const (
 	// linksPerLookup limits the lookups to about a third of the time of a scan.
 	linksPerLookup = 100

@@ -175,9 +175,9 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	return l.eachInDomain(s, from, visit)
 }
 
-// eachMerged calls visit for the links of a list, in order, if the list's index (s) omits some links. It merges that
-// index with a second index, s.rest, which supplies the omitted links. For example, the index by time of edit omits
-// the links that were never edited, and its s.rest has all links by time of creation.
+// eachMerged calls visit for the links of a list in order, by merging two indexes. The list's own index, s, omits
+// some links, and a second index, s.rest, supplies them. For example, the index by time of edit omits the links that
+// were never edited, and its s.rest has all links by time of creation.
 //
 // An edited link is in both indexes, so visit sees it twice: at the time of its edit, and at the time of its
 // creation. visit must call isAt to recognize and skip the second occurrence. Across all pages, each link is read

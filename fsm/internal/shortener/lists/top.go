@@ -101,12 +101,12 @@ func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool,
 	return stopped, cmp.Or(err, failed)
 }
 
-// eachVisited calls visit with the link_visits row of each link that has the given tag and an ID in the range ids.
-// An empty tag means all links.
+// eachVisited calls visit with the link_visits rows of the links that have the given tag and whose IDs are in the
+// given range. An empty tag means all links. visit may also get links without the tag.
 //
-// If the tag is empty or most links have it, eachVisited simply scans all rows in the range, so visit also gets
-// links without the tag. For a rarer tag, eachVisited looks up the tag's links one by one, and passes an empty row
-// for a link without visits.
+// If the tag is empty or most links have it, eachVisited simply scans all rows in the range, without checking tags.
+// For a rarer tag, eachVisited looks up the tag's links one by one, and passes an empty row for a link without
+// visits.
 func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
 	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
 	links, failed := l.tagCount(counts, l.Domain, tag)

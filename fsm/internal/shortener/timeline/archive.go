@@ -115,10 +115,9 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 // firstToKeep returns the first day that stays in a Head (the recent part of a timeline) that has grown too large.
 // Earlier days move to the archive. Normally, the result is today.
 //
-// A wrong clock may have recorded visits on future days. The Head is cut at a single day, and all earlier days are
-// archived. So archiving a future day would archive today as well, and every new visit would have to rewrite a large
-// row of the archive. To avoid that, firstToKeep still returns today if there are up to four future days. If there
-// are more, it accepts the cost: it returns the latest future day, so that only this day stays in the Head.
+// A wrong clock may have recorded visits on future days. Up to four such days just stay in the Head. If there are
+// more, firstToKeep returns the latest future day, so that all other days are archived. That is a last resort,
+// because today is then archived too, and every new visit has to rewrite a large row of the archive.
 func firstToKeep(recent Timeline, today uint32) uint32 {
 	const mostAhead = 4
 	var ahead []uint32

@@ -34,13 +34,13 @@ func (r Room) Trim(counts []uint64) {
 	}
 }
 
-// Limited returns t with negative counts removed, and with each day's referrers, browsers and systems trimmed
-// to fit room. The empty name and the countries are never trimmed.
+// Limited returns a copy of t without negative counts, and with each day's referrers, browsers and systems trimmed to
+// the given limits (see Room). The countries and the empty name are never trimmed. If nothing has to change, Limited
+// returns t itself.
 //
 // A count can become negative when a link's visits are subtracted from the sum of many links. For example, the link
-// has 5 visits from a referrer, but earlier trimming has left only 2 of them in the sum. Subtracting the link gives
-// -3, which Limited turns into 0. That is correct, because the trimming had already removed the other 3 visits from
-// this referrer's count.
+// has 5 visits from a referrer, but earlier trimming has left only 2 of them in the sum. Subtracting all 5 gives -3.
+// Only 2 were left to subtract, so Limited corrects the count to 0.
 func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
 		changed = changed || !cells.fit(room.Names)

@@ -22,14 +22,15 @@ func urlKey(url, key string) []byte {
 
 const urlHashSize = 8 // bytes
 
-// fingerprintKey returns the key of a link's row in the URL index: the hash of the URL, a fingerprint, and the
-// link's key. The fingerprint lets Find skip links that have the same URL but different settings. It consists of
-// two hashes: one of the fields that isEquivalent requires to be equal, and one of the tags.
+// fingerprintKey returns the database key of a link's row in the URL index. It consists of the hash of the URL, a
+// fingerprint of the link's settings, and the link's key. The fingerprint lets Find skip links that have the same URL
+// but different settings. It has two parts: a hash of the fields that isEquivalent compares for equality, and a hash
+// of the tags.
 //
-// In command set 2 (an early version of the log's commands), rows had no fingerprint; see urlKey. Such a row gets its
-// fingerprint when a command searches for the row's URL. So the index can hold both forms, and the first bit after
-// the URL's hash tells them apart. In a new row, that bit belongs to the fingerprint, and is set. In an old row, it
-// belongs to the link's key, which is ASCII, so the bit is clear.
+// The index can also hold old rows without a fingerprint, from command set 2 (an early version of the log's commands;
+// see urlKey). An old row is upgraded only when a command searches for its URL. The first bit after the URL's hash
+// tells the two forms apart. In a new row, the fingerprint starts there, and always sets that bit. In an old row, the
+// link's key starts there, and ASCII never sets that bit.
 func fingerprintKey(link *pb.Link, key string) []byte {
 	kind := uint64(status(link)) << 2
 	if link.ForwardQuery {

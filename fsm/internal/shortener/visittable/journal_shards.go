@@ -16,10 +16,11 @@ import (
 // two bytes of its key select the shard (neighborShard): "abX1" and "abY2" share a shard.
 //
 // But many keys may have the same prefix, such as "go-1", "go-2" and so on, and would crowd one shard. That shard
-// would be slow to search. A fold, which handles a limited amount at a time, would also stop before it had collected
-// all visits of a link. So there is a fallback for a shard that would get more than about 4/256 of a batch of visits,
-// four times its fair share. That shard's links are spread over all shards, by a hash of their whole key
-// (hashedShard).
+// would be slow to search. It would also be too large for a single fold, which would then collect only some of each
+// link's visits.
+//
+// So if a shard would get more than about four times its fair share (1/256) of a batch of visits, those visits are
+// spread over all shards instead, by a hash of the link's whole key (hashedShard).
 //
 // In clusters that do not use the command set cmdset.NeighborShards yet, every link goes to its hashedShard.
 

@@ -58,10 +58,10 @@ func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 // AddToRow adds visits to value, an encoded row of link_visits. It returns the new row, and the row's totals
 // before the addition.
 //
-// The row includes a timeline, which counts the visits by time and by details such as the referrer. AddToRow
-// overwrites add.Timeline with the change that it really made to this timeline. The change can differ from the
-// added visits, because a timeline keeps only a limited number of referrers per day. For example, adding a new
-// referrer may remove an old one.
+// The row includes a timeline, which counts the visits by time and by details such as the referrer. A timeline keeps
+// only a limited number of referrers per day, so adding a new referrer may remove an old one. AddToRow overwrites
+// add.Timeline with the net change, including such removals. The caller can then apply the same change to the sums
+// that include this link.
 func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	if l.tx.Uses(cmdset.VisitDetails) {
 		return l.addToRow(key, value, add)

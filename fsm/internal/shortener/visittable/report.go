@@ -34,9 +34,9 @@ type Range struct {
 // Report has the visits in a Range, split into periods.
 //
 // Visits from before command set 11 (a version of the log's commands) have no exact time: kgs recorded only their day
-// or hour, in UTC. Such a day or hour may straddle two periods of the report. All its visits then count in the period
-// that contains at least half of the day or hour. If no period does, the report leaves these visits out. For bots
-// among these old visits, kgs recorded only an all-time total.
+// or hour, in UTC. If such a day or hour straddles two periods, all its visits count in the period that contains at
+// least half of it. If no period does, the report leaves these visits out. Nor did kgs record which of these old
+// visits came from bots; it kept only the all-time number of bot visits.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count

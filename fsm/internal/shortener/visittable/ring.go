@@ -10,13 +10,14 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// This file maintains the sums of visits (by tag and by domain) in command sets before 9, which are early versions of
-// the log's commands. These have no journal of visits, so each log entry with visits changes several sums. Rewriting
-// each sum's row would be costly. So the entry writes all its changes as one row of a ring buffer in visit_sums.
+// This file maintains the sums of visits (by tag and by domain) before command set 9, that is, in early versions of
+// the log's commands. In those versions, visits are not queued, so each log entry with visits changes several sums.
+// Rewriting each sum's row would be costly. So the entry writes all its changes as one row of a ring buffer in
+// visit_sums.
 //
-// A change is pending until it has been added to the sum's own row, which must happen before the ring overwrites the
-// change. So the ring marks the oldest pending change of each sum (firstChange). When the ring is about to overwrite
-// a marked change, the sum is settled: all its pending changes are added to its row at once.
+// Each change must reach its sum's own row before the ring overwrites the change. Until then, the change is pending.
+// The ring marks the oldest pending change of each sum (firstChange). When the ring is about to overwrite a marked
+// change, it settles that sum: it adds all the sum's pending changes to the sum's row at once.
 
 const (
 	ringRows = 128

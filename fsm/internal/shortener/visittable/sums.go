@@ -14,9 +14,11 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The table visit_sums has a sum for each domain, and for each tag in each domain. A sum adds up the visits of the
-// links that currently have that domain and tag. The table is first built in the background, in the same way as the
-// indexes (see package lists). A log entry collects its changes in memory, and writes each changed sum once.
+// The table visit_sums holds sums of visits: one for all links of each domain, and one for the domain's links with
+// each tag. A sum covers the links that have the tag now, including their earlier visits.
+//
+// The table is first built in the background, in the same way as the indexes (see package lists). After that, each
+// log entry collects its changes in memory, and writes each changed sum once.
 
 // Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock
 // cannot expire them. The extra ones leave room for days in the future.

@@ -114,10 +114,10 @@ func (h histogram) moveTo(to histogram, end uint32) {
 // expireHours drops the hourly counts of visits that are too old to keep. Two precautions protect the counts
 // against a wrong clock:
 //
-//   - The age of a count is measured not against the clock, but against Txn.DueBy, which lags behind the clock. So
-//     a clock that is briefly ahead deletes nothing.
-//   - A row has room for twice as many hours as it needs. So future hours that a wrong clock has recorded do not
-//     displace the real hours.
+//   - The age of a count is measured against Txn.DueBy, a reading of the clock that is at least an hour old. So a
+//     clock that is briefly ahead deletes nothing.
+//   - A row has room for twice as many hourly counts as it needs. So if a wrong clock has recorded visits in the
+//     future, their counts do not push out the real ones.
 func (l *Ledger) expireHours(v *pb.Visits) {
 	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }

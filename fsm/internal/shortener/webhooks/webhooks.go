@@ -286,14 +286,14 @@ func (t *Table) Work(cmd *pb.Command) int {
 }
 
 // Restamp repairs the webhooks when an admin sets back a clock that was ahead (SetClock). It replaces each timestamp
-// that lies in the future with now. The callback spend limits the work: Restamp calls it before changing a webhook's
-// row, and skips the row if spend returns false.
+// that lies in the future with the time `now`. The callback limits the work: Restamp calls it before changing a
+// webhook's row, and skips the row if the callback returns false.
 //
 // Restamp leaves two things unchanged:
 //
 //   - The queued events, because a receiver may have seen them.
-//   - The period over which a webhook is collecting visits before it sends them. If that period lies too far in the
-//     future, the leader ends it anyway.
+//   - The current period of visits. (A webhook collects visits for a while, and then sends them together.) If that
+//     period lies too far in the future, the leader ends it anyway.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {
