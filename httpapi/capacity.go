@@ -26,9 +26,9 @@ const maxBytesSending = 128 << 20
 // client's half holds about fifty full batches of ordinary links.
 const maxBytesWaiting = 128 << 20
 
-// maxBytesInStreams limits the memory of the open HTTP/2 requests on routes that need no token. It is enough for about
-// 2,500 concurrent visits of short links. A proxy may send that many at once when the node resumes after a stall. A
-// second limit of the same size applies to the error responses that clients have not read yet.
+// maxBytesInStreams limits the memory that open HTTP/2 requests may use on the routes that need no token, such as
+// redirects. It allows about 2,500 concurrent redirects, because that many can arrive from a proxy at once after the
+// node has stalled. Error responses that clients have not read yet have a separate limit of the same size.
 const maxBytesInStreams = 96 << 20
 
 // memoryPerCore is about the most that requests of one kind need in the slots of one core.
@@ -65,9 +65,10 @@ type capacity struct {
 // newCapacity returns the limits of a new server. Each kind of expensive request gets a number of slots, which is how
 // many such requests may run at once.
 //
-// Most kinds get two slots per core. One client may use only half of the slots, so this number lets a single client,
-// such as a proxy for all users, still use every core. Some kinds get four slots per core, because their requests may
-// wait for the leader while they hold a slot. Kinds that need much memory get one slot per core.
+//   - Most kinds get two slots per core. One client may take at most half of the slots, which is then one per core. So
+//     a single client, such as a proxy for all users, can still keep every core busy.
+//   - Some kinds get four slots per core, because their requests may wait for the leader while they hold a slot.
+//   - Kinds that need much memory get one slot per core.
 func newCapacity(cores, maxBatches int) capacity {
 	hashing := limits.NewHashing()
 	byKind := metrics.Slots{"passwords": hashing.Slots(), "password_batches": hashing.Batches()}

@@ -10,8 +10,8 @@ import (
 )
 
 // Waiting returns a handler that responds in place of a node that cannot start yet, for example because its disk is
-// full. The handler reports the node as live (/livez) but not ready (/readyz). It answers all other requests with the
-// error that was passed as why, in the JSON format of the API's errors.
+// full. Pass the error that keeps the node from starting. The handler reports the node as live (/livez) but not ready
+// (/readyz). It answers all other requests with that error, in the API's JSON format.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()

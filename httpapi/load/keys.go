@@ -57,10 +57,10 @@ func (k *Keys) at(i int) []byte { return k.keys[i].text[:k.keys[i].length] }
 // of the reads and the first hundred get 53%.
 const DefaultSkew = 1.1
 
-// chooser returns a function that draws random indexes below n. If skew is 0, the distribution is uniform. Otherwise it
-// is a Zipf distribution with the exponent skew, which must be above 1. Low indexes are then the most popular. Their
-// keys are still spread over the whole store, because an index is a key's place in the order of creation, not in the
-// store's sort order.
+// chooser returns a function that draws random indexes below n, which select keys in their order of creation. If skew
+// is 0, the distribution is uniform. Otherwise it is a Zipf distribution with the exponent skew, which must be above 1.
+// The oldest keys are then the most popular. They are still spread over the whole store, because the store does not
+// sort keys by age.
 func chooser(n int, skew float64, random *rand.Rand) func() int {
 	if skew == 0 {
 		return func() int { return random.IntN(n) }

@@ -11,9 +11,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// withoutPrefix removes the base URL's path from the start of a request's path, unless a proxy has already done so. For
-// example, with the base URL https://example.com/go, "/go/abc" becomes "/abc". The path "/go" itself stays unchanged,
-// because it may be the short link with the key "go"; see package redirect.
+// withoutPrefix removes the base URL's path from the start of a request's path. For example, with the base URL
+// https://example.com/go, "/go/abc" becomes "/abc". A proxy may have removed "/go" already, so a path without that
+// prefix stays unchanged. So does the path "/go" itself, which may then be a visit of the short link with the key "go"
+// (see package redirect).
 func (rt *Router) withoutPrefix(r *http.Request) *http.Request {
 	if rt.prefix == "" {
 		return r

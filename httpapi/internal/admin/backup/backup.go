@@ -186,8 +186,9 @@ func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
 // backupBody reads an uploaded backup from a request's body. It sets a new deadline for each read, so that a long
 // upload succeeds as long as it makes progress.
 //
-// It remembers the error that ended the body, such as io.EOF, and sets no deadline after that. Once the body has ended,
-// net/http reads from the connection to detect a disconnect, and would mistake an expired deadline for a disconnect.
+// Once a read has returned an error, such as io.EOF, later reads return the same error and set no deadline. By then,
+// net/http is itself reading from the connection to detect a disconnect. If a deadline expired during that read,
+// net/http would conclude that the client is gone.
 type backupBody struct {
 	body    io.Reader
 	control *http.ResponseController

@@ -166,9 +166,8 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	return said, p.addUserInfo(ctx, d, token, said)
 }
 
-// addUserInfo fetches more claims about a person from the provider's user info endpoint, because some providers put the
-// email address or the groups only there. It adds these claims to the parameter said, which holds the claims of the ID
-// token.
+// addUserInfo adds the claims from the provider's user info endpoint to the claims of the ID token (the parameter
+// "said"). Some providers report a person's email address or groups only at that endpoint.
 //
 // If the user info cannot be fetched, addUserInfo returns an error only if the missing claims could change the person's
 // role, or the name under which the person owns links. Otherwise it logs a warning, and the sign-in uses the ID token

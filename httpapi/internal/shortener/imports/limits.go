@@ -33,10 +33,11 @@ var (
 	errSlow     = tooLarge("reading the file takes more than %v", maxTime)
 )
 
-// readAtMost reads all of r, and returns the error tooLong if r has more than limit bytes.
+// readAtMost reads all of r. If the data exceeds the limit, it returns the error that was passed as tooLong.
 //
-// The parameter expected is the likely size of the data. readAtMost allocates a buffer of that size at once, because
-// growing a buffer would need twice the memory. A negative size means unknown, and the buffer then has limit bytes.
+// The parameter "expected" is the likely size of the data. readAtMost allocates that much at the start, because growing
+// a buffer would need twice the memory. If the size is unknown, pass a negative number, and readAtMost allocates enough
+// for the limit.
 func readAtMost(r io.Reader, expected, limit int64, tooLong error) ([]byte, error) {
 	if expected < 0 || expected > limit {
 		expected = limit

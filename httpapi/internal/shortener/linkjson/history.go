@@ -70,8 +70,10 @@ func (by Creator) decodeHistory(raw json.RawMessage) (*history, error) {
 }
 
 // addHistory adds the history of an imported link, such as its creation time and its visits, to the command that
-// creates the link. If the history has nothing but an owner, addHistory leaves create.History unset. The command then
-// also works in a cluster that is not yet upgraded to a log format (command set) with that field.
+// creates the link.
+//
+// A history may name only the link's owner, which is stored in create.Link. addHistory then leaves create.History nil,
+// so that the command also works in a cluster whose log format (command set) is too old to have create.History.
 func (by Creator) addHistory(create *pb.CreateLink, h *history) error {
 	if h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore {
 		create.History = &h.LinkHistory

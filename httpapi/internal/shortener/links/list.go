@@ -182,9 +182,9 @@ func isRanked(next string) bool {
 // maxEmptyPages bounds how many empty pages of the node one request reads.
 const maxEmptyPages = 10
 
-// findLinks returns the next page of a list of links, and skips empty pages. The node scans a limited number of links
-// for each page, so if few links match, a page can be empty although more pages follow. findLinks reads up to
-// maxEmptyPages pages to find a page with a link. The result's log index and total come from the first page read.
+// findLinks returns the next page of a list of links. The node scans only a limited number of links for each page. So
+// if few links match, a page can be empty although more pages follow. findLinks skips such pages, but reads at most
+// maxEmptyPages pages. The result's Index and Total come from the first page that it read.
 func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	list, err := h.Node.List(ctx, level, q)
 	isFirst := q.After == ""

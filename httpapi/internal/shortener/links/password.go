@@ -31,15 +31,15 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 	})
 }
 
-// setHash takes the link's password from body, and stores a slow, salted hash of the password in *hash.
+// setHash stores a slow, salted hash of the password from the request's body in *hash.
 //
-// A request with an idempotency key also has a fingerprint in the raft log, by which kgs checks that a retry has the
-// same content. The usual fingerprint is a fast hash of the whole body, including the password. Anyone who can read the
-// log could use it to try passwords quickly. So setHash replaces idem.Fingerprint with a hash of two parts: the body
-// without the password, and the slow hash.
+// If the request has an idempotency key, setHash also replaces idem.Fingerprint. The fingerprint is a fast hash of the
+// body, which kgs stores in the raft log to check that a retry has the same content. If that hash covered the plain
+// password, anyone who can read the log could test guesses quickly. So the new fingerprint covers the slow hash in
+// place of the password.
 //
-// A retry must get the same fingerprint on any node. So with an idempotency key the salt is not random, but derived
-// from that key and the rest of the request.
+// A retry must get the same fingerprint on any node, and therefore the same salt. So with an idempotency key the salt
+// is not random, but derived from that key and the rest of the request.
 func (h *Handler) setHash(ctx context.Context, c echo.Context, body []byte, hash *string, idem *pb.IdempotencyKey) error {
 	text, rest, err := cutPassword(body)
 	if err != nil {

@@ -132,11 +132,11 @@ func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 }
 
 // RetagStep runs one step of a bulk action that changes the tags of links. It goes through the links that have the
-// given tag, in the order of their keys. From each link it removes the tags listed in remove, which must be spelled
-// exactly as they are stored. It then adds the tags listed in add.
+// given tag, in the order of their keys. On each link, it first removes the tags in the list "remove", and then adds
+// the tags in the list "add". The tags to remove must be spelled exactly as they are stored.
 //
-// The parameter "after" is a cursor. Pass "" for the first step, and the result "next" of the previous step for each
-// later step. An empty "next" means that no links remain.
+// The parameter "after" is a cursor. Pass "" for the first step. Each step returns the cursor for the next step, or ""
+// if no links remain.
 func (h *Handler) RetagStep(ctx context.Context, c echo.Context, tag, after string, remove, add []string) (result BulkResult, next string, err error) {
 	edit := bulkEdit{remove: remove, add: add, exact: true}
 	step, err := h.stepBulk(ctx, c, bulkRequest{filter: fsm.LinkFilter{Tags: []string{tag}}, after: after}, edit.action)

@@ -19,12 +19,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// lookUp returns the link for a key if that link currently redirects. The result "at" is the key as it is stored, which
-// may be spelled differently. If isVisit is true and the link has a visit limit, lookUp uses up one visit through the
-// raft log. Crawlers and prefetching browsers use up no visits.
+// lookUp finds the link that a visitor requests, and returns an error unless that link currently redirects. It also
+// returns the link's stored ID, whose key may be spelled differently from the requested key. If isVisit is true and the
+// link has a visit limit, lookUp uses up one of the allowed visits (see checkLimits for the exceptions).
 //
-// Every route that looks up a key without a token must use lookUp, because lookUp limits how often an address may
-// request unknown keys. Each lookup reveals whether the key has a link, and short keys can be guessed.
+// Every public route that looks up a key must use lookUp. Such a route reveals whether a key has a link, so an attacker
+// could use it to guess short keys. lookUp limits how many unknown keys each IP address may request.
 func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisit bool) (at string, link *pb.Link, err error) {
 	if h.missLimits != nil {
 		if err := h.limitMisses(c.Request()); err != nil {
@@ -55,10 +55,11 @@ func neverExisted(err error) bool {
 	return err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted)
 }
 
-// checkLimits returns the link if it currently redirects, and otherwise an error, for example if it has expired. If the
-// link has a visit limit and isVisit is true, checkLimits uses up one visit through the raft log. No visit is used up
-// by HEAD requests, previews, prefetches, bots that follow links on their own, or visitors who have yet to enter the
-// password.
+// checkLimits returns the link if it currently redirects, and otherwise an error, for example if it has expired.
+//
+// If the link has a visit limit and isVisit is true, checkLimits also uses up one of the allowed visits, with a write
+// to the raft log. These requests use up none: HEAD requests, previews, prefetches, requests from bots that follow
+// links on their own, and requests from visitors who have yet to enter the link's password.
 func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, h.node.Now().UnixMilli()) != nil && !h.Health.Leaderless() {
 		// The limit may have been changed through another node. Without a leader, the local

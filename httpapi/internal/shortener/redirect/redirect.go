@@ -99,9 +99,9 @@ func (h *Handler) setLocation(header http.Header, r *http.Request, link *pb.Link
 	}
 }
 
-// deferVisit responds to a bot or a prefetching browser that requests a link with a visit limit. The response does not
-// redirect, so the visit is left for a person. A bot gets the preview page. A prefetch gets an error, so that the
-// browser repeats the request when its user really clicks.
+// deferVisit responds to a bot or a prefetching browser that requests a link with a visit limit. It does not redirect,
+// so that the link's limited visits are saved for people. A bot gets the preview page. A prefetch gets an error, so
+// that the browser repeats the request when its user really clicks.
 func (h *Handler) deferVisit(c echo.Context, key string, link *pb.Link) error {
 	if visits.IsPrefetch(c.Request().Header) {
 		return problem.PrefetchRefused.Errorf("%s", fsm.LinkName(key))

@@ -124,12 +124,12 @@ func seeOther(c echo.Context, to string) error {
 	return c.NoContent(http.StatusSeeOther)
 }
 
-// relativeURL returns a relative URL that replaces the last segment of the request's path with path, and keeps the
-// request's query.
+// relativeURL returns a relative URL that leads to the given path in place of the request's last path segment. The URL
+// keeps the request's query.
 //
-// The browser resolves the result against the URL that it sent, which may have more segments than r.URL.Path. For
-// example, the browser sent "/abc/).", and paths.WithoutSlash shortened the path to "/abc". To replace "abc" rather
-// than ").", the result must start with "../". So relativeURL adds one "../" for each extra segment.
+// The result may need to start with "../". Suppose that the browser requested "/abc/).", and paths.WithoutSlash
+// shortened r.URL.Path to "/abc". The browser resolves a relative URL against its original URL, so it would replace
+// ")." instead of "abc". relativeURL therefore adds one "../" for each segment that was cut off.
 func relativeURL(r *http.Request, path string) string {
 	sent, _, _ := strings.Cut(r.RequestURI, "?")
 	last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]

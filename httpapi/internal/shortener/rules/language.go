@@ -180,11 +180,11 @@ func languageTag(text string) (string, error) {
 	return "", problem.Invalidf("language %.40q: want a code such as de or pt-BR", text).About("languages")
 }
 
-// CheckLanguages returns an error if a redirect rule in list has a language tag that could never match a visitor.
+// CheckLanguages returns an error if one of a link's redirect rules names a language that could never match a visitor.
 //
-// Earlier releases accepted such tags. So CheckLanguages accepts a tag that the link already has; otherwise nobody
-// could edit the link's other rules. To find out, it calls the callback "stored", which returns the link's current
-// rules. The callback may be nil, and is called only if list has such a tag.
+// Earlier releases accepted such languages, so a link may already have one. CheckLanguages lets the link keep it,
+// because otherwise nobody could edit the link's other rules. The callback "stored" returns the link's current rules
+// for that purpose. The callback may be nil, and is called only if such a language is found.
 func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 	if stored != nil {
 		stored = sync.OnceValues(stored)

@@ -14,7 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// These maps translate errors of kgs to the type, title and status that Shlink uses. The error code stays that of kgs.
+// These maps translate errors of kgs into the errors that Shlink's clients expect. They replace the fields type, title
+// and status of the error response, and keep the error code of kgs.
 //
 // shlinkKinds translates a whole kind of error: for example, problem.NotFound becomes "not-found". shlinkProblems
 // translates single errors for which Shlink has a more specific type: errNoTag becomes "tag-not-found".

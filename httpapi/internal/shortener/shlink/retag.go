@@ -84,9 +84,9 @@ func (h *Handler) DeleteTags(ctx context.Context, c echo.Context) error {
 	return h.retag(ctx, c, tags, nil)
 }
 
-// retag removes the tags in remove from all links that have any of them, and gives these links the tags in add. It
-// works in steps, and the request's timeout applies to each step. retag continues even if the client disconnects, so
-// that an old tag is not left on some of the links.
+// retag replaces tags on all links: each link that has a tag from the list "remove" loses those tags, and gets the tags
+// from the list "add". retag changes the links in several steps, and the request's timeout applies to each step. It
+// continues even if the client disconnects, so that an old tag is not left on some of the links.
 func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []string) error {
 	timeout, _ := request.Timeout(c.Request().Header) // has been checked
 	end := time.Now().Add(retagTime)

@@ -184,10 +184,10 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	return h.respondShortURL(ctx, c, key, link)
 }
 
-// dropUnchangedTimes lets a client edit a link that has expired. Edit forms send all fields, including the old expiry,
-// but the state machine refuses an expiry in the past. So if the update u only repeats the link's expiry and start
-// time, and that expiry is in the past, dropUnchangedTimes removes both times from u. It compares whole seconds,
-// because Shlink's clients know times only to the second.
+// dropUnchangedTimes lets a client edit a link that has expired. Edit forms send all fields, even unchanged ones, but
+// the state machine refuses to set an expiry in the past. So if the update has such an expiry, and changes neither the
+// expiry nor the start time, dropUnchangedTimes removes both times from the update. It compares whole seconds, because
+// Shlink's clients know times only to the second.
 func (h *Handler) dropUnchangedTimes(ctx context.Context, key string, u *pb.UpdateLink) error {
 	if u.GetExpiresAt() == 0 || u.GetExpiresAt() > h.node.Now().UnixMilli() {
 		return nil

@@ -21,9 +21,11 @@ import (
 // in an order that has no index, or to list the visits of a tag or of all links.
 const maxWalk = 100_000
 
-// maxSearches limits how many pages of links one request may read while it searches for a text. The limit maxWalk is
-// not enough here, because it counts only the links that match, and a search may scan many more. A page ends after
-// 1,000 matches or 20,000 scanned links. So 200 pages are enough to find 100,000 matches among two million links.
+// maxSearches limits how many pages of links one request may read while it searches for a text. maxWalk does not bound
+// that work, because it counts only matches, and a search may scan many links for each match.
+//
+// A page ends after 1,000 matches or 20,000 scanned links. So a search that finds 100,000 matches (100 pages) among two
+// million links (another 100 pages) stays within the limit.
 const maxSearches = 200
 
 var errLongWalk = problem.NotSupported.Errorf("this request would read too many links: narrow it with tags[], or use GET /v1/links, which has cursors")

@@ -122,12 +122,11 @@ func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 // maxDetails limits the names of one kind in a response. All countries fit.
 const maxDetails = 256
 
-// detailsJSON converts visit counts by name, such as by browser, into a list of the most frequent names. If counts is
-// nil, the list has no entries.
+// detailsJSON converts visit counts by name, such as by browser, into a list of the most frequent names. Visits that
+// have no name are listed under the label in the parameter "empty". If counts is nil, the list has no entries.
 //
-// The parameter "people" is the total number of visits without bots. Any of these visits that the listed names do not
-// cover go into an extra entry named client.OtherNames, so that the list adds up to the total. The parameter "empty" is
-// the label to show for visits that have no name.
+// The list adds up to the total number of visits without bots (the parameter "people"). For that purpose, an extra
+// entry named client.OtherNames gets all visits that the other entries leave out.
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
 	for i, n := range fsm.MostFirst(counts) {

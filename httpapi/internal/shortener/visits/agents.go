@@ -31,10 +31,9 @@ const (
 	maxAgents = 10_000
 	maxAgent  = 512 // bytes; the beginning is enough to identify the family
 
-	// These constants limit how often the node searches the list of crawlers for a User-Agent. One search takes a
-	// millisecond, which is as long as dozens of redirects take. The results are cached, but that is not enough: in-app
-	// browsers put their device and build into the User-Agent, so a popular link sees more User-Agents than the cache
-	// holds.
+	// These constants limit how often the node searches the list of crawlers for a User-Agent, because one search takes
+	// a millisecond, as long as dozens of redirects. Caching the results is not enough. In-app browsers put their
+	// device and build into the User-Agent, so a popular link sees more User-Agents than the cache holds.
 	searchesPerSecond = 50
 	searchBurst       = 500
 )

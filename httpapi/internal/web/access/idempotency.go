@@ -40,19 +40,19 @@ func LineIdempotency(c echo.Context, key string, line []byte) *pb.IdempotencyKey
 }
 
 // IsRepeat reports whether the request is a retry, which means that the node has stored an answer under its idempotency
-// key. The caller should then skip the checks that depend on the cluster's domains. The domains may have changed since
-// the first attempt, and the retry must still get the stored answer.
+// key. A retry must get that answer, even if the request would now be invalid, for example because its domain was
+// deleted. So for a retry, the caller should skip the checks that depend on the cluster's domains.
 func (a *Checker) IsRepeat(idem *pb.IdempotencyKey) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
-// Replacements returns how many times a deleted link has been created again, for example by repeating an import.
-// deleted is the key of the original link, and idem is the idempotency key that created that link.
+// Replacements returns how many times a client has re-created a deleted link, for example by repeating an import. The
+// link is identified by its original key (the parameter "deleted") and by idem, the idempotency key that first created
+// it.
 //
-// To create the link again, a client needs a new idempotency key, because idem would only replay the stored answer. For
-// the nth replacement, the client derives that key with client.ReplacementKey, for n = 1, 2, 3 and so on. The cluster
-// remembers which idempotency keys were used. The client skips no n, so Replacements can find the highest used n with a
-// binary search.
+// Each re-creation needs a new idempotency key, because idem would only replay the first answer. The client derives
+// these keys with client.ReplacementKey, numbered 1, 2, 3 and so on without gaps. The cluster remembers which
+// idempotency keys were used, so Replacements finds the highest used number with a binary search.
 func (a *Checker) Replacements(idem *pb.IdempotencyKey, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
 	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }

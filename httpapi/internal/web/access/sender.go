@@ -11,10 +11,10 @@ import (
 // This file keeps retries idempotent while an admin turns authentication on. During that change, some nodes already
 // require tokens and others do not, so a request and its retry may reach nodes with different settings.
 //
-// The cluster stores the answer to a request under two values: the idempotency key, and the owner of the request's
-// token. A node that ignored the token would look under a different owner, and would not recognize the retry. So even a
-// node that requires no token reads the owner from a valid token. That node uses the token for nothing else: the token
-// does not limit the request, and its owner does not become the owner of links or keys.
+// To recognize a retry, a node looks up the idempotency key together with the token's owner (the user whom the token
+// belongs to). If one node used the owner and another ignored the token, they would not find each other's entries. So
+// even a node that requires no token reads the owner from a valid token. It does so only to recognize retries: the
+// token does not restrict the request, and its owner does not become the owner of links or keys.
 
 // sender is the bearer of a valid token that the request did not need.
 type sender struct {
@@ -66,9 +66,9 @@ func bearerOfKey(c echo.Context, key string) fsm.Bearer {
 //  2. The retry reaches node B, which requires tokens, and so uses "orders". B would turn the stored numbers into keys
 //     of "orders", which were never issued to this client.
 //
-// B reuses the stored answer only if both attempts have the same fingerprint, which is a hash of the request. So
-// noteDefaultKeyspace makes A leave the token's key spaces out of the fingerprint. B includes "orders", and the
-// fingerprints differ.
+// To prevent that, noteDefaultKeyspace makes the two attempts look like different requests. A node reuses a stored
+// answer only if the fingerprints (hashes) of both requests match. B includes "orders" in its fingerprint, and
+// noteDefaultKeyspace makes A leave it out.
 func noteDefaultKeyspace(c echo.Context) {
 	if s, ok := c.Get(senderKey).(*sender); ok && s.Keyspaces.Only() != fsm.DefaultKeyspace {
 		s.Keyspaces = nil

@@ -100,11 +100,12 @@ func (d *lazyDeadline) move() error {
 	return d.set(t)
 }
 
-// begin reports whether a Read or a Write may start. It returns false if the deadline is in the distant past.
+// begin reports whether a Read or a Write may start. It returns false if the deadline is in the distant past, which is
+// how net/http cancels a Read.
 //
-// While a handler runs, net/http reads from the connection in a background goroutine. After the request, it interrupts
-// that Read by setting a deadline in the distant past. If the handler was quick, the Read has not started yet. begin
-// then makes the Read fail at once, which saves changing the timer.
+// net/http starts a background Read during a request, and cancels it afterwards. If the handler was quick, that Read
+// has not started yet. lazyDeadline then records the deadline without the cost of changing the timer, and relies on
+// begin to make the Read fail.
 func (d *lazyDeadline) begin() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -46,9 +46,8 @@ const (
 // would only make their clients connect again.
 //
 // Closing an idle connection has a risk: the client may send a request at that very moment, and then cannot know
-// whether the request had an effect. That risk is greatest for clients that pause between requests. So while the
-// listener may soon have to make room, responses ask these clients to close their connection themselves (see
-// ShouldClose).
+// whether the request had an effect. It is safer if the client closes the connection. So when the listener may soon
+// have to make room, clients that pause between requests get "Connection: close" in their responses (see ShouldClose).
 type limitedListener struct {
 	net.Listener
 	limit   int

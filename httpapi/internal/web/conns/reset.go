@@ -9,8 +9,9 @@ import (
 // unknown length was cut off. In HTTP/1.0, such a response ends when the connection closes, so a truncated response
 // would look complete.
 //
-// If the process dies before the caller calls finish, the kernel resets the connection instead of closing it normally.
-// finish(nil) flushes the response and restores the normal close. finish with an error resets the connection.
+// ResetUnlessFinished makes the connection end with a TCP reset instead, even if the process dies. Call finish at the
+// end of the response. finish(nil) flushes the response, and lets the connection close normally again. finish(err)
+// resets the connection at once.
 func ResetUnlessFinished(w http.ResponseWriter, r *http.Request) (finish func(err error)) {
 	var tcp *net.TCPConn
 	if conn, _ := r.Context().Value(connKey{}).(*countedConn); conn != nil {

@@ -28,15 +28,15 @@ const (
 //
 // There are two separate limits:
 //
-//   - The first limit is for requests that a handler serves (see Admit). At this limit, Streams refuses new requests.
-//     It normally closes no connection, because that would cut off requests that may have had an effect. The exception
-//     is a connection with a request older than servingTime, so that slow clients cannot occupy the memory for ever.
+//   - The first limit is for requests that a handler serves (see Admit). At this limit, Streams refuses new requests,
+//     and lets the open ones finish, because they may have had an effect. But if a request is older than servingTime,
+//     Streams may close its connection, so that slow clients cannot occupy the memory for ever.
 //   - The second limit is for requests that only get an error, for example for a missing token (see Charge). At this
 //     limit, the connections with the oldest unread errors are closed.
 //
-// Two things are not counted: malformed requests, which net/http answers without calling a handler, and the refusals
-// that pile up for a client that reads nothing at all. Only the limits of each connection and the server's WriteTimeout
-// bound their memory.
+// Neither limit covers malformed requests, which net/http answers without calling a handler. Nor do they cover the
+// requests that Admit refuses, whose responses pile up if the client reads nothing. In both cases, only the limits of
+// each connection and the server's WriteTimeout bound the memory.
 type Streams struct {
 	served, failed pool
 	evicted        prometheus.Counter

@@ -32,8 +32,9 @@ func ClientAt(address netip.Addr) Client {
 }
 
 // maxClients bounds the number of clients that each rate limit remembers. Beyond that number, the clients that were
-// idle the longest are forgotten, and start again with a full budget. An attacker gains nothing by forcing that: it
-// would need maxClients addresses, each of which has a full budget anyway.
+// idle the longest are forgotten, and start again with a full budget. An attacker could reset a used-up budget that
+// way, but would need maxClients other addresses. Those addresses have full budgets anyway, so the attacker gains
+// nothing.
 const maxClients = 65_536
 
 // Rate is a rate limit with one token bucket for each client. To bound its memory, Rate forgets idle clients. It keeps

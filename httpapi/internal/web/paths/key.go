@@ -66,9 +66,9 @@ func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
 // everyday lists common words that kgs never issues as keys, because visitors would mistake such links for pages of the
 // site. Users may still choose these words as aliases.
 //
-// The list must be the same in every release, or a retried request for keys could get different keys than its first
-// attempt. The reason is that the cluster stores the answer as key numbers. For a retry, a node turns these numbers
-// into keys again, and skips the words in this list.
+// Never change this list. For a request for keys, the cluster stores only the numbers of the issued keys. To answer a
+// retry, a node converts these numbers to keys again, and skips the words in this list. A node with a different list
+// could return different keys than the first attempt got.
 var everyday = []string{
 	"account", "admin", "api", "assets", "auth", "cluster", "debug", "favicon", "help", "keys", "keyspaces", "kgs", "links",
 	"login", "logout", "openapi", "pprof", "preview", "public", "robots", "signup", "static", "status", "token", "tokens", "version",

@@ -11,12 +11,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// A cursor is a position in a list, encoded in base64. It has no checksum, because a node must accept the cursors of
-// nodes that run other releases.
+// A cursor is a position in a list, encoded in base64. A faulty script may send a word such as "null" or "None" as its
+// cursor. Such a word is valid base64 too, so the node could take it for a position, and silently skip a part of the
+// list.
 //
-// A faulty script may send a word such as "null" or "None" as its cursor. Such a word is valid base64 too, and would
-// silently skip a part of the list. So each list passes DecodeCursor a function that checks whether the decoded
-// position has the right form.
+// A checksum would catch that mistake, but a node must accept the cursors of other releases, which have no checksum. So
+// each list passes DecodeCursor a function that checks whether the decoded position has the right form.
 
 // ErrCursor refuses a cursor that no page has returned.
 var ErrCursor = problem.Field("cursor").Invalidf("want the unchanged next_cursor of the previous page, or no cursor for the first page")

@@ -27,11 +27,11 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	return peer
 }
 
-// reportedClients returns the client's address as reported by X-Forwarded-For (the result "legacy") and by Forwarded
-// (the result "standard"). proxy is the peer of the connection.
+// reportedClients returns the client's address twice: first according to X-Forwarded-For, and then according to
+// Forwarded. The parameter proxy is the peer of the connection.
 //
-// In a chain of proxies, only the outermost proxy sees the real client, and that proxy may write just one of the two
-// headers. The other header is then absent, or names only trusted proxies. In that case, both results come from the
+// Sometimes only one header names a client, and the other is absent or lists only trusted proxies. That happens if the
+// outermost proxy, which alone sees the real client, writes just one of the headers. Both results then come from the
 // header that names the client.
 func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, standard netip.Addr) {
 	lines := r.Header["X-Forwarded-For"]
@@ -46,7 +46,8 @@ func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, stand
 	return legacy, legacy
 }
 
-// clientIn finds the client in the lines of a forwarding header. address is the trusted proxy that sent the request.
+// clientIn returns the client's address from the lines of a forwarding header, such as X-Forwarded-For. The parameter
+// "address" is the address of the trusted proxy that sent the request.
 //
 // Each proxy appends the address of its own peer, so clientIn reads from the end, and returns the first address that is
 // not a trusted proxy. The client could have forged anything before that address. For example, if only 10.0.0.1 is
@@ -175,8 +176,9 @@ func forwarded(header http.Header, name string) (values []string) {
 }
 
 // reportedHosts returns the last host in X-Forwarded-Host and the last host in Forwarded, if present. It returns nil
-// unless the request comes from a configured trusted proxy. The scheme is accepted from any client if no proxies are
-// configured, but the host needs more care: it selects the domain, and so decides which link a key means.
+// unless the request comes from a configured trusted proxy. This is stricter than the method scheme, which believes any
+// client if no proxies are configured. A forged host would matter more, because the host selects the domain, and so
+// decides which link a key leads to.
 func (s *Site) reportedHosts(r *http.Request) (hosts []string) {
 	if len(s.trusted) == 0 || !s.trusts(peerAddress(r)) {
 		return nil

@@ -26,17 +26,17 @@ func (s *Site) IsCrossOrigin(r *http.Request) bool {
 //     Origin header, which other clients do not send.
 //   - It arrived at a loopback address. Other addresses need no check: there the node either uses TLS, for which the
 //     attacker has no certificate, or the admin has accepted the risk with --insecure.
-//   - Its Host header has the node's own port. So a request through a proxy on this machine does not count, because it
-//     has another port or an https origin.
-//   - An attacker could own the name in its Host. That rules out IP addresses, local names such as "localhost", and
-//     this service's names (see isOwnHost).
+//   - Its Host header has the port that the node listens on. This exempts requests through a proxy on this machine,
+//     which have another port or an https origin.
+//   - The name in its Host header could belong to an attacker. That is not true of IP addresses, local names such as
+//     "localhost", and this service's own names (see isOwnHost).
 func (s *Site) isRebound(r *http.Request) bool {
 	byBrowser := strings.HasPrefix(r.Header.Get("Origin"), "http://")
 	if r.Method == http.MethodGet || r.Method == http.MethodHead { // without an Origin
-		// Browsers normally have a User-Agent that starts with "Mozilla/". Some browsers let a page replace that
-		// header, but they still add Accept-Language, so that header counts too. Node.js also sends Accept-Language,
-		// but together with Sec-Fetch-Mode. A browser would not send Sec-Fetch-Mode in this attack, because it sends
-		// that header only to HTTPS sites and localhost.
+		// A request counts as a browser's if its User-Agent starts with "Mozilla/". Some browsers let a page replace
+		// the User-Agent, so a second sign is Accept-Language without Sec-Fetch-Mode. The lack of Sec-Fetch-Mode tells
+		// a browser from Node.js, which sends both headers. Browsers send Sec-Fetch-Mode only to HTTPS sites and
+		// localhost, and the attacker's site is neither.
 		byBrowser = strings.HasPrefix(r.UserAgent(), "Mozilla/") ||
 			r.Header["Accept-Language"] != nil && r.Header["Sec-Fetch-Mode"] == nil
 	}

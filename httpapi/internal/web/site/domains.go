@@ -30,13 +30,13 @@ func hostName(authority string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// servedAt returns the name of the domain that is served at authority (a host and a port), or "" for the default
-// domain.
+// servedAt returns the name of the domain whose links are served at authority (a host and a port), or "" for the
+// default domain.
 //
-// Unlike domainAt, servedAt also returns a deleted domain that once had links. Suppose that the domain b.example was
-// deleted after b.example/sale was printed. If that host now served the default domain, the printed URL would lead to
-// an unrelated link named "sale". There is one exception: if an admin has since configured b.example as one of this
-// node's own hosts, it does serve the default domain.
+// The result can be a deleted domain, if that domain once had links. Suppose that somebody printed b.example/sale, and
+// the domain b.example was deleted later. If the host fell back to the default domain, the printed URL could lead to an
+// unrelated link named "sale". So the host falls back only if an admin has since configured b.example as one of this
+// node's own hosts.
 func (s *Site) servedAt(set *fsm.DomainSet, authority string) string {
 	if domain := domainAt(set, authority); domain != "" || set == nil {
 		return domain

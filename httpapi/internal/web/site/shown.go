@@ -36,17 +36,20 @@ func (h *shownHosts) mayHave(name string) bool {
 	return has || h.isPartial || h.count.Load() >= maxShownHosts
 }
 
-// MayServeDefault reports whether short URLs of the default domain may already use the host "name". If so, adding that
-// host as a new domain would break these URLs. ServesDefault covers the hosts that are known to be in use;
-// MayServeDefault is for all other hosts.
+// MayServeDefault reports whether people may already have short URLs on the given host that lead to links of the
+// default domain. Adding the host as a new domain would break these URLs. For hosts that are known to be in use, see
+// ServesDefault.
 //
-// With a base URL, the result is false, because all short URLs use the base URL's host. Without a base URL, a short URL
-// gets its host from the request's Host header. Any host may then be in use, so the result is normally true.
+//   - With a base URL, the result is false, because all short URLs use the base URL's host. It is also false if the
+//     host already belongs to another domain (see servedAt).
+//   - Otherwise the result is normally true. Short URLs take their host from each request's Host header, so any host
+//     may be in use.
+//   - If somebody is only trying kgs out, MayServeDefault consults the list of hosts that this process has put into
+//     short URLs. The result is true if the host is on the list, or if the list is incomplete, for example because
+//     links existed before the process started.
 //
-// The exception is a cluster that somebody is only trying out. MayServeDefault assumes such a trial if no tokens are
-// required (guarded is false), no trusted proxies are configured, and r arrived over the loopback interface. It then
-// consults this process's record of the hosts that it has used in short URLs. The result is true if name is in the
-// record, or if the record is incomplete, for example because links existed before the process started.
+// A cluster counts as such a trial if it requires no tokens (guarded is false), has no trusted proxies, and received r
+// over the loopback interface.
 func (s *Site) MayServeDefault(r *http.Request, name string, guarded bool) bool {
 	if s.baseURL != "" || s.servedAt(s.node.DomainSet(), name) != "" {
 		return false

@@ -43,10 +43,11 @@ func isForwardingHeader(name string) bool {
 	return strings.HasPrefix(name, "X-Forwarded-")
 }
 
-// namesThisMachine reports whether the Host header of a request looks as if the caller connected directly, not
-// through a proxy. That is so if Host has the node's own port, as in n1:8080. It is also so if Host has a loopback
-// name or address, as in localhost:9000, which a caller's own tunnel produces. Most proxies pass on the site's public
-// name instead, such as example.com.
+// namesThisMachine reports whether the Host header of a request suggests that the caller did not come through a proxy.
+// Most proxies pass on the site's public name, such as example.com. So the result is true in two cases:
+//   - Host has the node's own port, as in n1:8080.
+//   - Host is a loopback name or address with any port, as in localhost:9000. The port can differ from the node's if
+//     the caller uses a tunnel, such as ssh -L.
 func namesThisMachine(r *http.Request) bool {
 	host, port := weburl.CutPort(r.Host)
 	if own, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok && port == ":"+strconv.Itoa(own.Port) {

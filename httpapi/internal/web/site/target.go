@@ -71,9 +71,9 @@ func (s *Site) CheckNewTarget(raw string, r *http.Request) error {
 // IsShortURLOf reports whether a target is the short URL of the link with this ID, at any address of
 // this service. A query, a fragment and the characters that a visit ignores after a key do not count.
 func (s *Site) IsShortURLOf(id, raw string, r *http.Request) bool {
-	// If the node has a base URL, do not treat the request's Host as an address of this service. Host may be another
-	// site that forwards only API calls: for example, example.com/kgs leads to the API, but example.com/pricing is that
-	// site's own page. Use the local address of the connection in place of Host.
+	// If the node has a base URL, the request's Host may be another site that only forwards API calls to kgs. For
+	// example, example.com/kgs leads to the API, but example.com/pricing is that site's own page, not a short URL. So
+	// replace Host with the local address of the connection, which does belong to this service.
 	if s.baseURL != "" {
 		r = r.WithContext(r.Context()) // a copy
 		r.Host = ""

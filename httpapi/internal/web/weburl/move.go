@@ -7,13 +7,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// Move replaces one prefix of URLs with another. Applying a Move twice is safe, because it leaves its own results
-// unchanged.
+// Move changes URLs by replacing an old prefix with a new one. The rest of a URL is kept byte for byte. Applying a Move
+// twice is safe: a URL that was already moved is not moved again.
 //
-// The prefix must match the whole host and port, and whole path segments or query parameters. For example,
-// "https://a.example/doc" matches "https://a.example/doc/1", but not "https://a.example/docs". The exception is a
-// prefix that ends with a separator such as - or =. For example, "https://a.example/doc-" matches
-// "https://a.example/doc-1". The rest of the URL is kept byte for byte.
+// The old prefix must match the whole host and port, and whole path segments or query parameters. For example,
+// "https://a.example/doc" matches "https://a.example/doc/1", but not "https://a.example/docs". If the prefix ends with
+// a separator such as - or =, it may match a part of a segment: "https://a.example/doc-" matches
+// "https://a.example/doc-1".
 type Move struct {
 	from, to prefix
 	nested   bool // to starts with from
