@@ -15,11 +15,11 @@ import (
 // the random id of a data directory. After each change of the member list, the connection fails unless this node's
 // log still lists the peer with that disk id.
 //
-// Whether a new connection gets the same check depends on its kind:
+// A connection that was just opened is treated according to its kind:
 //
-//   - A raft connection is checked against the log at once. Raft is only safe if each answer comes from the data
-//     directory that this node's own log lists. So a candidate cannot reach a member for which the candidate's log
-//     lists an earlier disk id. That does no harm: such a log lacks committed entries, so the candidate must not win
+//   - A raft connection gets that check at once, because raft is safe only if each answer comes from the data
+//     directory that this node's own log lists. As a result, a candidate that has missed a member's replacement
+//     cannot reach the new member. That does no harm: the candidate lacks committed entries, so it must not win
 //     anyway.
 //   - An RPC connection only has to pass the handshake, which is less strict: a lagging node accepts a disk id that
 //     is not in its log yet. So the node can call its leader while it catches up.

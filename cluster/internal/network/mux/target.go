@@ -3,9 +3,10 @@ package mux
 import "strings"
 
 // A target is a string that says whom to dial: ID@HOST:PORT for the node with this id, or HOST:PORT for whichever
-// node answers there. Raft's transport and the RPC client cache their connections by address string. The id is part
-// of that string, so if another node takes over an address, they open a new connection instead of reusing the old
-// one.
+// node answers there.
+//
+// The id is part of the string because raft's transport and the RPC client cache their connections by that string.
+// So if n2 takes over the address of n1, a call to n2 opens a new connection instead of reusing the one to n1.
 
 // At returns the target for the node with this id at addr.
 func At(id, addr string) string { return id + "@" + addr }

@@ -23,12 +23,11 @@ import (
 //	issued for the node that the      both sides, after the Hello
 //	other side claims to be
 //
-// The acceptor delays the last two checks until after the TLS handshake, because no TLS alert could explain such a
-// failure. The acceptor explains it in its Welcome message instead. A peer whose certificate fails these checks
-// learns nothing else about this node.
+// The acceptor delays the last two checks so that it can explain a failure in its Welcome message, which a TLS
+// alert could not do. A peer whose certificate fails these checks learns nothing else about this node.
 //
-// There is no session resumption: each connection is checked again, using the current files.
-// Open connections stay open when certificates change or expire.
+// There is no TLS session resumption, so each new connection is checked against the current certificate files. Open
+// connections stay open when certificates change or expire.
 
 // Credentials are the certificate of a node with TLS and the roots that it trusts.
 type Credentials interface {

@@ -26,8 +26,8 @@ func (m Member) IsCutFrom(other Member) bool { return m.CannotCall(other) || oth
 // one of them as unhealthy. So all voters that count as healthy can reach each other, and can elect a leader if
 // they are a majority.
 //
-// Problems never marks the leader for a broken connection. Among the other voters, it starts with the voter that
-// has the most broken connections. For example, if n3 can call neither n1 nor n2, only n3 is marked.
+// To choose which voter to mark, Problems starts with the one that has the most broken connections, but never picks
+// the leader. For example, if the follower n3 can call neither n1 nor n2, only n3 is marked.
 func Problems(members []Member, leader string) []error {
 	problems := make([]error, len(members))
 	for i, m := range members {

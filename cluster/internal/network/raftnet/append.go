@@ -103,8 +103,8 @@ func (t *Transport) beginAppend(id raft.ServerID, args *raft.AppendEntriesReques
 	// follower still has an uncommitted entry 11 from an earlier term, and receives the entries up to 10 with
 	// commit index 12. It would apply its own entry 11 (TestRaftFollowerCommitsOnlyWhatItWasSent).
 	//
-	// Raft builds such an append when it retries: it picks the last entry to send, then sleeps for its
-	// backoff, and only then reads the commit index.
+	// The commit index can get ahead of the entries when raft retries an append: raft picks the last entry to send,
+	// then sleeps for its backoff, and only then reads the commit index.
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 
 	if follower := t.follower.Load(); follower != nil && args.LeaderCommitIndex > 0 {

@@ -87,12 +87,12 @@ func (n node) entry(index uint64) *raft.Log {
 	return &e
 }
 
-// committedUpTo returns the highest log index that this node knows to be committed. Raft forgets that index in a
-// restart. But only committed entries are applied, so committedUpTo also considers the state machine's last applied
-// entry, which the caller passes as state.
+// committedUpTo returns the highest log index that this node knows to be committed. Only committed entries are
+// applied, so that is normally the last index that raft has applied. But raft forgets that index in a restart. The
+// caller therefore passes in the position of the state machine's last applied entry, and the higher index counts.
 //
-// The state machine's data may have been copied from a node with a different log. So committedUpTo uses state only
-// if this node's log has an entry with the same index and term.
+// The state machine's position is ignored unless this node's log has an entry with that index and term, because the
+// state machine's data may have been copied from a node with a different log.
 func (n node) committedUpTo(state raftlog.Position) uint64 {
 	known := n.raft.AppliedIndex()
 	if last := n.entry(state.Index); last != nil && last.Term == state.Term {

@@ -16,8 +16,10 @@ import (
 const voteAttempts = 3
 
 // Stable wraps the store in which raft keeps its term and vote, so that the transport knows when raft is writing to
-// it. Raft cannot answer heartbeats during such a write, so the transport answers them instead. Otherwise a newly
-// elected leader would hear nothing from a voter with a slow disk, and could lose its majority.
+// it. Raft cannot answer heartbeats during such a write, so the transport answers them instead.
+//
+// That matters right after an election, when a voter with a slow disk may still be storing its vote. Without those
+// answers, the new leader would hear nothing from that voter, and could lose its majority.
 func (t *Transport) Stable(stable raft.StableStore) raft.StableStore {
 	return watchedStable{stable, t}
 }
@@ -49,9 +51,9 @@ func (s watchedStable) SetUint64(key []byte, value uint64) error {
 // comparing logs. For example, n3 votes for n1, n1 crashes, and n2 restarts at the address of n1. With plain
 // addresses, n3 would vote for n2 as well.
 //
-// Adding only the id would not be enough, because a new node can reuse the id of a removed node. The last log entry
-// tells these two apart. A node may campaign only if its own log assigns the id to its data directory, and one log
-// assigns the id to only one directory. So if both nodes campaign, their logs differ, and so do their last entries.
+// The id alone would not be enough, because a new node can reuse the id of a removed node. But if both of those
+// nodes campaign, their last log entries differ. The reason is that a node campaigns only if its own log says that
+// the id belongs to this very node, and the same log cannot say that about both.
 func nameCandidacy(r *raft.RequestVoteRequest) {
 	candidacy := fmt.Sprintf("%s/%d/%d", r.ID, r.LastLogIndex, r.LastLogTerm)
 	// A node's vote for itself, and a vote stored by an older release, have a plain address. That never

@@ -6,11 +6,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// This file lets a node vote for a new voter that it has not heard of yet. Raft refuses any candidate that is
-// not a voter in the node's own member list (requestVote in raft.go), even if that list is outdated. For
-// example, n1 and n2 are the voters. The leader n1 makes n3 a voter, and dies after that entry has reached n3
-// but not n2. Now n2 refuses to vote for n3, and n2 cannot win without the dead n1. So there is no leader,
-// although two of three voters run.
+// This file lets a node vote for a new voter that it has not heard of yet. Raft refuses any candidate that is not a
+// voter in the node's own member list (requestVote in raft.go), even if that list is outdated.
+//
+// For example, n1 and n2 are the voters. The leader n1 makes n3 a voter, and dies after that entry has reached n3
+// but not n2. n2 still has the old list, so it refuses to vote for n3, and could itself win only with the vote of
+// the dead n1. So there is no leader, although two of three voters run.
 //
 // It is safe to vote for such a candidate if its log is longer than this node's, because the candidate then has the
 // newer member list (Raft dissertation, 4.1). So before raft sees the request, the transport replaces the

@@ -14,13 +14,13 @@ import (
 // commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has applied
 // entry 42, it knows that it has everything that was committed by 12:00.
 //
-// Sometimes that conclusion would be wrong. The leader then marks B as "partial", and the follower uses
-// neither the commit index of B nor its time of arrival. There are two such cases:
+// In two cases, that conclusion could be wrong. The leader then marks B as "partial", which tells the follower not
+// to use B for this calculation:
 //
-//   - More entries may be committed than B says.
-//   - The follower has not answered A yet, or the last call to the follower failed. A may then still be in transit
-//     when the leader reads the index for B. If the leader reads the index at 11:59 and A arrives at 12:00, the
-//     follower would wrongly conclude that the index was read after 12:00.
+//   - The commit index in B may be too low. For example, the follower lags and B ends at entry 30. B's commit index
+//     is then capped at 30, although 42 is committed.
+//   - A may still be in transit when the leader reads the index for B, because the follower has not answered A yet,
+//     or the last call to the follower failed. The index could then be read at 11:59, before A arrives at 12:00.
 
 // partial is the value of the field Leader in a partial append. Raft reads that field only if the header
 // lacks the leader's address. Older releases never send this value.
@@ -63,15 +63,13 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has confirmed this node as leader since the peer answered its
-// last unmarked append. An append is an AppendEntries request, and is unmarked unless the leader has marked it as
-// "partial" to warn that its commit index may be too low. If the result is false, the caller must mark the next
-// append to the peer.
+// followedSinceUnmarked reports whether a majority has confirmed this node as leader since the peer last answered
+// an unmarked append, that is, an AppendEntries request without the "partial" mark. If not, the caller must put
+// that mark on the next append, to warn the peer that the commit index may be too low.
 //
-// For example, the last unmarked append reached the peer at 12:00. The peer will assume that the commit index of
-// the next unmarked append covers everything that was committed by 12:00. But if no majority has confirmed this
-// node since then, a newer leader may have committed more. The peer would then think that its state is fresher than
-// it is.
+// For example, the peer answered an unmarked append at 12:00. It expects the next unmarked append to report
+// everything that was committed by 12:00. This node can promise that only if it was still the leader at 12:00.
+// Otherwise a newer leader may have committed entries that this node does not know of.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// forgetLeader makes this node forget its leader if the node is a candidate, so that it can vote for other
-// nodes again. term is the node's current term.
+// forgetLeader makes a candidate forget the leader that raft has recorded, so that the candidate can vote for other
+// nodes again. It does nothing if this node is not a candidate. The argument is the node's current term.
 //
 // A node that knows a leader normally votes for nobody else. A follower forgets a silent leader after a
 // timeout, but a candidate never does. For example, n3 is receiving a snapshot from the leader n1 when n1 and

@@ -29,23 +29,22 @@ package raftnet
 //   - Raft remembers whom it voted for by the request's Addr field. Two candidates can have the same address,
 //     so the transport adds the candidate's identity to Addr, and only one of them gets the vote
 //     (ballots.go). Test: TestRaftAdmitsByIDAndVotesByAddress.
-//   - A candidate computes how many votes it needs only once, before the pre-vote. If its member list changes
-//     afterwards, that number may be too low, so the transport makes the election fail (forfeit.go). Test:
-//     TestRaftCountsVotesByItsListBeforeThePreVote.
+//   - A candidate computes the size of a majority before the pre-vote, and does not update it during the election.
+//     If the member list changes meanwhile, too few votes could win, so the transport makes that election fail
+//     (forfeit.go). Test: TestRaftCountsVotesByItsListBeforeThePreVote.
 //   - Raft stores a vote in three writes, with fixed keys and in this order: the current term, the vote's
 //     term, and the candidate. Package raftlog combines or reorders these writes, so that a crash cannot pair
 //     a new term with an old candidate. Test: TestRaftStoresAVoteInThreeSteps.
 
 // Membership changes are safe only while hashicorp/raft behaves as follows:
 //
-//   - A follower stores a log entry with a member list before it decodes the list, so the transport can edit
-//     the list in between. For example, n1 founded the cluster alone, and a new node that reuses the id n1
-//     receives that first list. The new node would take itself for the only voter and elect itself, so the
-//     transport makes it a non-voter in raft's copy of the list (joiners.go). Test:
-//     TestRaftAdoptsMembersAfterStoringThem.
-//   - A follower stores a new member list before it sends requests to the members on that list. So kgs learns
-//     of the list in time to recheck whether each connection that it has dialed still leads to a member.
-//     Otherwise raft could count the vote of a removed node (mux/bind.go). Test:
+//   - When a follower receives a member list, raft first stores the log entry, and then reads the list from the
+//     entry in memory. So the transport can change the list that raft uses, without changing the stored one. It
+//     does so to keep a new node from electing itself, if an old list names an earlier member with the same id as
+//     the only voter (joiners.go). Test: TestRaftAdoptsMembersAfterStoringThem.
+//   - A follower stores a new member list before it sends requests to the members on that list. kgs notices the
+//     write, and rechecks each outgoing connection before raft uses it again. Otherwise a connection could still
+//     lead to a removed node, and raft could count that node's vote (mux/bind.go). Test:
 //     TestRaftAdoptsMembersAfterStoringThem.
 //   - When raft bootstraps a cluster, it writes the first log entry with StoreLog, not StoreLogs. Package
 //     identity intercepts that call, and records in the entry which data directory each first member has.
@@ -56,18 +55,18 @@ package raftnet
 //   - After sending a snapshot, the leader reads the snapshot's metadata again to find the next entry to
 //     send. kgs may send a newer state than raft asked for, and then updates the metadata (send.go). Test:
 //     TestRaftContinuesAfterTheIndexInTheMetadata.
-//   - A follower begins to install a snapshot by calling SnapshotStore.Create on raft's main loop. The
-//     transport refuses an outdated snapshot in that call, when no append can interfere (redundant.go). Test:
-//     TestP1_ALateSnapshotIsNotInstalled in test/cluster/membership.
+//   - A follower begins to install a snapshot by calling SnapshotStore.Create on raft's main loop. Appends run on
+//     the same loop, so the log cannot change during that call. The transport uses that moment to refuse a snapshot
+//     that the log already covers (redundant.go). Test: TestP1_ALateSnapshotIsNotInstalled in
+//     test/cluster/membership.
 //   - A follower does not check an append's previous entry if PrevLogEntry is 0. The transport sets the field
 //     to 0 when a snapshot has replaced that entry, so that raft accepts the append (truncate.go). Test:
 //     TestRaftComparesNoPreviousEntryAtIndexZero.
-//   - If a follower's entry has a different term than the leader's entry at that index, raft forgets the
-//     follower's entry and all later ones. kgs deletes a follower's log when it installs a snapshot, and uses
-//     this behavior to make raft forget the deleted entries. For example, the log ended at entry 120, and the
-//     snapshot ends at 100. When the leader sends entry 101, raft reads its own entry 101 to compare the
-//     terms. kgs returns a made-up entry of term 0, which never matches, so raft forgets entries 101 to 120
-//     (truncate.go). Test: TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
+//   - If a follower's entry has a different term than the leader's entry at that index, raft drops the follower's
+//     entry and all later ones. kgs needs that because it deletes a follower's log when it installs a snapshot, and
+//     raft still believes that the deleted entries exist. So kgs shows raft a fake entry of term 0 right after the
+//     snapshot. That term never matches, and raft drops the deleted entries too (truncate.go). Test:
+//     TestP8_AStartAppliesNoEntryOfADeposedLeader in package cluster.
 //   - When raft takes a snapshot, it calls FSMSnapshot.Release last. The transport waits for that call before
 //     it installs a snapshot from the leader, so that the two never overlap (exclusive.go). Test:
 //     TestRaftReleasesASnapshotLast.
@@ -80,29 +79,26 @@ package raftnet
 //   - If no heartbeat handler is set, heartbeats go to raft's main loop like other requests. The transport
 //     sets none, because a handler could change the term while the main loop writes entries (transport.go).
 //     Test: TestTransportHeartbeatsTakeTheConsumer.
-//   - Raft raises CurrentTerm before it stores a vote in the new term. While raft waits for the disk, the
-//     transport answers heartbeats in its place, and each answer promises that the node has not voted in a
-//     later term. The transport checks that promise by reading CurrentTerm (elect.go). Test:
-//     TestRaftStoresAVoteInThreeSteps.
-//   - When a follower rejects an append, the leader goes back through the follower's log one entry at a time,
-//     until the logs match. For example, a follower has applied the entries up to 50, but the leader was
-//     restored from an old disk image and has written new entries 21 to 120. The leader asks about entry 50
-//     before it overwrites anything, so the follower sees the conflict and stops (fork.go). Test:
-//     TestP1_AnOutrunNodeKeepsItsLog in test/cluster/membership.
+//   - Raft raises CurrentTerm before it stores a vote in the new term. While raft waits for the disk, the transport
+//     answers heartbeats in its place. It may do so only if the node has not voted in a later term than the
+//     heartbeat's, and it reads CurrentTerm to find that out (elect.go). Test: TestRaftStoresAVoteInThreeSteps.
+//   - When a follower rejects an append, the leader goes back through the follower's log one entry at a time, until
+//     the logs match. So the leader asks about the follower's last applied entry before it overwrites that entry.
+//     If the leader lacks the entry, for example because it was restored from an old disk image, the follower can
+//     stop in time (fork.go). Test: TestP1_AnOutrunNodeKeepsItsLog in test/cluster/membership.
 
 // Elections finish quickly only while hashicorp/raft behaves as follows. A change would not make them unsafe.
 //
-//   - A node that knows a leader normally votes only for that leader. To recognize the leader, raft passes a vote
-//     request's Addr field through the transport's DecodePeer, and compares the result with the leader's address.
-//     The transport adds the candidate's identity to Addr, and relies on that call to remove the identity again.
-//     Otherwise the node would refuse to re-elect its own leader (ballots.go). Test:
-//     TestAVoteBelongsToOneCandidacy.
+//   - Raft passes a vote request's Addr field through the transport's DecodePeer before it checks whether the
+//     candidate is the current leader. The transport adds the candidate's identity to Addr, and removes it again in
+//     DecodePeer. Without that call, a node would not recognize its own leader, and would refuse to re-elect it
+//     (ballots.go). Test: TestAVoteBelongsToOneCandidacy.
 //   - Raft obeys a heartbeat or a TimeoutNow request that names no sender. The transport makes up such requests to
 //     start an election at once (elect.go). Test: TestACandidateStartsAnElectionWhenAsked.
 //   - Raft ignores a heartbeat or a pre-vote request of term 0, so the transport can use both as dummy requests
-//     (elect.go). It sends a dummy pre-vote to a peer to open a connection ahead of an election. It sends a dummy
-//     heartbeat to its own raft to wait for raft's main loop: the channel is unbuffered, so the send blocks until
-//     the loop has finished its current work. Test: TestRaftIgnoresTermZero.
+//     (elect.go). A dummy pre-vote opens a connection to a peer ahead of an election. A dummy heartbeat lets the
+//     transport wait for the local raft, which accepts a request only after it has finished its current work. Test:
+//     TestRaftIgnoresTermZero.
 
 // The transport relies on the following behavior of hashicorp/raft to save messages, and to tell followers
 // how stale their state is. A change would not endanger the log.
@@ -110,9 +106,9 @@ package raftnet
 //   - A heartbeat names no previous entry and no commit index. The transport recognizes heartbeats by that,
 //     and in an idle cluster replaces them with empty appends, which do carry the commit index (idle.go).
 //     Test: TestRaftSendsHeartbeatsWithoutIndexes.
-//   - The leader ignores the Addr field in the answer to an append. Followers use the field to report how
-//     long they wait for a heartbeat before they start an election. An idle leader goes on sending frequent
-//     appends to a follower whose timeout is shorter than its own (idle.go). Test:
+//   - The leader ignores the Addr field in the answer to an append, so followers use the field to report their
+//     heartbeat timeout. An idle leader sends fewer appends only to followers whose timeout is at least as long as
+//     its own, because the others might start an election (idle.go). Test:
 //     TestIdleFollowersGetOneAppendPerHeartbeat.
 //   - A follower ignores an append's Leader field if Addr is set, so the transport puts its own information
 //     there. It uses the field to warn that more entries may be committed than the append says (commit.go),

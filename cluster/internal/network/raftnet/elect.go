@@ -71,9 +71,9 @@ func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 //   - The node is not a voter in its latest member list.
 //   - The node has installed a snapshot and deleted its log, but raft still believes that the deleted entries
 //     exist. The node's vote requests would claim a longer log than it has.
-//   - Electorate.Supports forbids the node to vote for itself. For example, a new node joins under the id n3, which
-//     a removed member used to have. While the new node replays the log, it sees old member lists in which n3 is a
-//     voter. That vote belonged to the removed member, so the new node must not use it.
+//   - The node's vote may belong to an earlier member with the same id (see Electorate.Supports). For example, a
+//     new node joins under the id of the removed n3. While it replays the log, it sees old member lists in which n3
+//     is a voter, but those lists mean the removed node.
 func (t *Transport) MayCampaign() bool {
 	if !t.isVoter() {
 		return false

@@ -17,13 +17,15 @@ import (
 // That would erase the only record of the keys that clients got through those entries.
 //
 // So the transport refuses any append that conflicts with this node's last applied entry, and stops the node
-// (Hooks.Forked). The conflict shows before anything is overwritten, because the leader compares the logs
-// from the end backwards. But if the leader has already compacted that part of its log, it sends a snapshot
-// instead, and the node notices nothing.
+// (Hooks.Forked). The conflict shows before anything is overwritten, because the leader compares the logs from the
+// end backwards.
 //
-// The check also misses the last writes before a crash. After a restart, the node applies only the entries
-// that it had saved in its state or noted as committed. Later entries look as if they were never committed, so
-// a leader may overwrite them. If the rollback lost only such entries, the node notices nothing either.
+// The check misses a rollback in two cases:
+//
+//   - The leader has already compacted the conflicting part of its log, and sends a snapshot instead of appends.
+//   - The rollback lost only entries that this node applied just before it crashed. After the restart, the node no
+//     longer knows that those entries were committed, unless it had saved that fact or their effects. So it lets
+//     the leader overwrite them.
 
 var errForked = errors.New("this node has applied an entry that the leader lacks")
 

@@ -16,8 +16,8 @@ import (
 // there are new entries. Meanwhile it sends a copy of the parked append in place of each heartbeat. The copy
 // carries the commit index, which a heartbeat lacks, so the follower knows that its state is still current.
 //
-// There is one exception. A follower with a shorter heartbeat timeout than the leader's might start an election if
-// it heard from the leader only once per heartbeat. So the leader does not park calls to such a follower. Each
+// The leader does not park calls to a follower whose heartbeat timeout is shorter than the leader's own. The
+// leader's heartbeats alone might be too rare for such a follower, which would then start an election. Each
 // follower reports its timeout in its answers.
 
 // parkLimit bounds the time between two appends to a peer, however long the heartbeat timeout is.

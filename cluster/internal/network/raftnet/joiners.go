@@ -35,10 +35,12 @@ func (t *Transport) supports(lastIndex, lastTerm uint64) bool {
 	return e == nil || e.Supports(raftlog.Position{Index: lastIndex, Term: lastTerm})
 }
 
-// withoutSoleVote takes an encoded member list. If this node is the only voter, it returns the list with this
-// node as a non-voter, so that the node cannot elect itself. Otherwise it returns the list unchanged. Use it
-// for lists that came from another node. If this node really were the only voter, no other node could lead,
-// so such a list must be outdated.
+// withoutSoleVote keeps this node from electing itself because of an old member list. If the encoded list names
+// this node as the only voter, withoutSoleVote returns a copy in which the node is a non-voter. Otherwise it
+// returns the list unchanged.
+//
+// Use it for lists that came from another node. Such a list must be outdated if it names this node as the only
+// voter, because then no other node could be the leader and send it.
 func (t *Transport) withoutSoleVote(list []byte) []byte {
 	e := t.electorate.Load()
 	if e == nil {
@@ -58,12 +60,12 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 // an earlier member, an old member list in the log may name that id as the only voter. The wrapper shows raft
 // such a list with this node as a non-voter. The stored entries do not change.
 //
-// last is the position at which the node's log or snapshot ends. HideSoleVote asks [Electorate.Supports] whether
-// the node may vote for itself at that position. If it may, the log already assigns the id to this node and not to
-// an earlier member, so the wrapper hides nothing.
+// The argument last is the position at which the node's log or snapshot ends. If [Electorate.Supports] lets the
+// node vote for itself with such a log, the id no longer means the earlier member, and the wrapper's GetLog hides
+// nothing.
 //
-// Call the returned function once raft has started, to end the hiding. From then on, raft reads lists from
-// the log only to send them to followers, which must get them unchanged.
+// Call the returned function once raft has started. From then on, GetLog returns all lists unchanged, because raft
+// reads them only to send them to followers.
 func (t *Transport) HideSoleVote(log raft.LogStore, last raftlog.Position) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(last.Index, last.Term))
@@ -84,13 +86,12 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs stores the entries, and keeps a follower from electing itself because of an old member list in
-// which it is the only voter.
+// StoreLogs stores the entries unchanged. But if an entry holds a member list with this node as the only voter,
+// StoreLogs makes the node a non-voter in the caller's copy of that entry.
 //
-// StoreLogs writes such a list to disk unchanged. But it modifies the entry in raft's memory, so that this node is
-// a non-voter there. A follower's raft reads its new member list from that entry after StoreLogs returns
-// (appendEntries in raft.go), and so sees the modified list. A leader's raft uses its own copy of the list, so the
-// leader of a real one-node cluster remains a voter.
+// On a follower, such a list is an old one, and would make the node elect itself. Raft reads the list from the
+// entry after StoreLogs returns (appendEntries in raft.go), and so sees the node as a non-voter. On a leader, raft
+// does not read the list from the entry, so the leader of a real one-node cluster remains a voter.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

@@ -19,9 +19,9 @@ const (
 // distant peer: with a round trip of 150 ms, the peer would get only 430 entries per second. kgs does not raise
 // raft's limit, because raft would then read more entries into memory at once, however large they are.
 //
-// Instead, the transport itself adds entries to raft's appends, as long as an append stays within partBytes. It
-// starts with raftBatch entries per append, and doubles that number each time the peer accepts a full append within
-// partsTime.
+// Instead, the transport itself adds entries to raft's appends, up to a total size of partBytes. It also limits the
+// number of entries per append. That limit starts at raftBatch, and doubles each time the peer accepts that many
+// entries within partsTime.
 const raftBatch = 64
 
 // entryOverhead stands for what an entry costs besides its data, in memory and in the time to

@@ -138,12 +138,11 @@ func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
 	return p.batch
 }
 
-// windows returns how many appends (AppendEntries requests) may be in flight to the peer. The result loaded is the
-// limit for appends with entries, and empty is the limit for appends without entries.
+// windows returns two limits on the appends (AppendEntries requests) that may be in flight to the peer: first for
+// appends with entries, and then for empty appends.
 //
-// The peer syncs its disk once for each append with entries. So loaded grows with the number of syncs that the peer
-// can do during one network round trip. Sending more appends than that would not help: they would only wait in the
-// peer's queue.
+// The peer syncs its disk once for each append with entries. So the first limit grows with the number of syncs that
+// the peer can do during one network round trip. Further appends would only wait in the peer's queue.
 func (ps *pipelines) windows(p *pipeline) (loaded, empty int) {
 	roundTrip := ps.t.RoundTrips.To(p.id)
 	loaded, empty = 1, 1

@@ -213,8 +213,8 @@ const rpcInstallSnapshot = 2
 // requestConn is an incoming connection that times out if the sender stalls in the middle of a request. After
 // that, all reads fail. The connection may be idle between requests for any time.
 //
-// The limit for a stall is Timeout. Snapshots get the longer stallTimeout, because their sender reads from a
-// busy disk, and may have to skip millions of deleted rows.
+// The limit for a stall is Timeout. Snapshots get the longer stallTimeout, because a healthy sender can pause too:
+// it reads the snapshot from a database on a busy disk, and sends nothing while it skips millions of deleted rows.
 type requestConn struct {
 	net.Conn
 	limit  time.Duration // for a pause in the current request

@@ -74,9 +74,9 @@ func (s *sender) find(to raft.ServerID) (*transfer, Progress) {
 // SendSnapshots configures how this node sends snapshots: the rate limit, and the logger for their progress.
 // Call it before raft starts.
 //
-// The function room must return an error if the disk has less free space than its argument. While a peer
-// receives a snapshot, the leader keeps the log entries that the peer will need afterwards. The leader calls
-// room as these entries pile up, and gives up keeping them if the disk is getting full.
+// While a peer receives a snapshot, the leader keeps the log entries that the peer will need afterwards. As these
+// entries pile up, the leader calls room(n) with their size in bytes. That call must return an error if the disk
+// has fewer than n bytes free, and the leader then stops keeping the entries.
 func (t *Transport) SendSnapshots(bytesPerSecond int64, room func(bytes int64) error, log hclog.Logger) {
 	t.sender.pace.SetLimit(rate.Limit(bytesPerSecond))
 	t.sender.log = log

@@ -26,10 +26,10 @@ const Timeout = 5 * time.Second
 // optional interfaces that raft looks for (WithPreVote and WithClose).
 //
 // Unlike NetworkTransport, it passes heartbeats to raft's main loop like any other request. NetworkTransport
-// handles them concurrently with the main loop, which can corrupt the log. For example, a deposed leader
-// accepts a command, and then the new leader's heartbeat raises its term. The deposed leader writes the
-// command with the new term (dispatchLogs), so two logs have different entries with the same index and term
-// (hashicorp/raft#695, open; reproduced with v1.7.3).
+// handles them concurrently with the main loop, which can corrupt the log. For example, the leader of term 3 is
+// about to write entry 10 when a heartbeat from the new leader raises its term to 4. The old leader then writes its
+// entry with term 4 (dispatchLogs), and the new leader writes a different entry 10 of term 4 (hashicorp/raft#695,
+// open; reproduced with v1.7.3).
 type Transport struct {
 	*raft.NetworkTransport
 	RoundTrips pace.RoundTrips
@@ -113,9 +113,9 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 	return t
 }
 
-// memberAddress returns an address that includes the member's id, so that the stream layer connects only if
-// that member answers. Raft itself never checks who answered: it credits each answer to the member that it
-// meant to dial.
+// memberAddress returns the address in the form ID@HOST:PORT. Dialing such an address fails if a node with another
+// id answers there. Raft needs that protection, because it never checks who answered: it credits each answer to the
+// member that it meant to dial.
 func memberAddress(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(mux.At(string(id), string(addr)))
 }

@@ -105,11 +105,11 @@ func (f *File) load(node string) (err error) {
 	return nil
 }
 
-// update applies change to the file's content. Other goroutines see the change only once it is on disk. The
-// write includes all earlier changes that were only in memory.
+// update modifies the file's content with the given function, and writes the file. Other goroutines see the
+// modification only once it is on disk. The write includes all earlier changes that were only in memory.
 //
-// change is called twice: on a copy, which update writes to disk, and then on the content in memory. update
-// cannot simply keep the copy, because other goroutines may change the content during the write.
+// The function is called twice: on a copy, which update writes to disk, and then on the content in memory.
+// Replacing the content with the copy would lose any changes that other goroutines made during the write.
 func (f *File) update(change func(*history) error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()

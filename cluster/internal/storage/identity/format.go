@@ -13,10 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// A data directory keeps its identity in two files. NameFile has the ids of the node, the directory and the
-// cluster. historyFile has the same ids, so the node survives the loss of either file. historyFile also has what
-// the node learns over time, such as the addresses of its peers. That cannot go into NameFile, because older
-// releases rewrite NameFile, and drop the fields that they do not know.
+// A data directory keeps its identity in two files. Both hold the ids of the node, the directory and the cluster,
+// so the node survives the loss of either file. Only historyFile also holds what the node learns over time, such as
+// the addresses of its peers. NameFile cannot hold that, because older releases rewrite it and drop the fields that
+// they do not know.
 const (
 	NameFile    = "node.json"
 	historyFile = "history.json"

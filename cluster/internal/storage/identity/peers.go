@@ -81,23 +81,23 @@ func (f *File) RecordAck(member *Hello, index uint64) {
 const maxHelloAge = 5 * time.Second
 
 // Progress returns the furthest progress that this node has seen a peer make, such as the peer's highest committed
-// log index. The argument is the peer's handshake message, which the caller compares with the result. If the
-// message shows less progress than the result, the peer's data directory was rolled back to an older copy.
+// log index. The argument is the peer's Hello from the current handshake. If the Hello shows less progress than the
+// result, the peer's data directory was rolled back to an older copy.
 //
-// The result is zero if this node has no record of the peer's data directory, or if the record may be newer than
-// the message.
+// The result is zero if this node has no record of the peer's data directory. It is also zero if the peer may have
+// made the recorded progress after it built the Hello, so that the comparison would prove nothing.
 func (f *File) Progress(of Hello) Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	p := f.history.Peers[of.NodeID]
 
-	// Skip the rollback check if the same process of the peer has just made progress, because its handshake
-	// message may predate that progress. For example, n2 builds the message at index 100, and acknowledges
-	// index 105 before this node checks the message. n2 would wrongly seem to have lost five entries.
+	// If the peer has just made progress and has not restarted since, its Hello may predate that progress. For
+	// example, n2 builds its Hello at index 100, and acknowledges index 105 before this node checks the Hello. n2
+	// would wrongly seem to have lost five entries. So return zero, which turns off the caller's rollback check.
 	//
-	// The exception lasts only for maxHelloAge, because even a running process can be rolled back, together
-	// with its virtual machine.
+	// Do that only for maxHelloAge after the progress. A peer can be rolled back even without a restart, if its
+	// virtual machine is reset to a snapshot.
 	mayBeOutdated := p.advancedBy == of.Process && time.Since(p.advancedAt) < maxHelloAge
 	if p.Disk != of.DiskID || mayBeOutdated {
 		return Progress{}

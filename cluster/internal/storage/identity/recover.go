@@ -27,10 +27,9 @@ type Recovery struct {
 // PlanRecovery notes on disk that a recovery is about to make this node the cluster's only member. Call it
 // before writing the recovery's log entries, so that SettleRecovery can finish the job after a crash.
 //
-// Without the note, a crash could leave a log that removes all other members, and no sign that a recovery
-// wrote it. The node would take that for an ordinary removal, and would tell the other nodes to stop, even if
-// they are a working majority. Test: TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package
-// recovery.
+// A recovery writes log entries that remove all other members. Without the note, a node that crashed right after
+// that write would take the entries for ordinary removals. It would then tell the other nodes to stop, even if they
+// are a working majority. Test: TestOpenCompletesARecoveryThatHasWrittenOnlyItsEntries in package recovery.
 //
 // Releases up to 0.11.0 ignore the note, so do not use them to start a node whose recovery was interrupted.
 func (f *File) PlanRecovery(r Recovery) error {
@@ -121,13 +120,13 @@ func (h *history) beginLineage(id uint64, r Recovery) {
 }
 
 // RecoveryRounds returns how many ranges of keys the next recovery of this node must skip, so that no key is issued
-// twice. A recovery makes this node the cluster's only member. The other members may have issued keys that this
-// node does not know of, so a recovery normally skips one range of keys, and the result is 1.
+// twice. A recovery makes this node the cluster's only member. It skips a range of keys because the other members
+// may have issued keys that this node does not know of. So the result is normally 1.
 //
-// The result is higher if the other members carried on without this node, and this node has learned that they went
+// The result is higher if this node had to stop because the other members carried on without it, and they went
 // through more recoveries than it did. For example, n1 was never recovered, while n2 was recovered twice. n2 has
-// skipped ranges 1 and 2, and now issues keys from range 3. So n1 must skip three ranges, and its recovery counts
-// as three in Lineage.Count.
+// skipped ranges 1 and 2, and now issues keys from range 3. So n1 must skip three ranges, and its recovery adds 3
+// to Lineage.Count.
 func (f *File) RecoveryRounds() int {
 	own := f.Hello().Lineage.Count
 	fenced := f.FenceReason()

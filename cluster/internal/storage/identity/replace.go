@@ -20,8 +20,8 @@ import (
 //  1. Successor chooses the new disk id, and saves it in planFile. A retry reuses the saved id, because the
 //     cluster may already know it.
 //  2. The caller asks the cluster to replace the member. Nothing else changes until the cluster agrees.
-//  3. Replace notes the subdirectory in planFile, and moves the data there. Then it renames planFile to
-//     NameFile, the file that holds the directory's disk id. After a crash in this step, Open completes it.
+//  3. Replace saves the subdirectory's name in planFile, and moves the old data there. Then it renames planFile to
+//     NameFile, which gives the directory its new disk id. After a crash in this step, Open completes the step.
 
 const planFile = "rejoin.json"
 

@@ -75,10 +75,10 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 // stateRow returns the state machine's record of a node id (nil if there is none), and the index and term of
 // the last applied entry. It reads both from one consistent view of the store.
 //
-// Two separate reads could pair a new record with an old index. For example, this node reuses a removed member's
-// id, and joins at index 100. It reads the index 99 just before the join is applied, and its own record just after.
-// It then tells its peers that it was a member at index 99. But at index 99 the id still belonged to the removed
-// member, so a peer whose log ends there would refuse this node.
+// With two separate reads, the record could be newer than the index. For example, this node takes over the id of a
+// removed member in entry 100. The first read returns index 99, then entry 100 is applied, and the second read
+// returns this node's new record. The node would tell its peers that it was a member at index 99. A peer whose log
+// ends at 99 knows that to be false, and would refuse the node.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -96,13 +96,13 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the index and term of the last log entry that this node has applied, provided that the state
-// machine lists this node's data directory as a current or former member. Otherwise it returns zero. The node sends
-// the result in its handshakes, so that peers can tell a member from a new node.
+// MemberAt returns the index and term of the last log entry that this node has applied. It returns zero unless the
+// state machine lists this node's data directory as a current or former member. The node sends the result in its
+// handshakes, so that peers can tell a member from a new node.
 //
-// Former members must count too. For example, n3 is removed, a new machine joins as n3, and then the old n3
-// restarts. If the old n3 sent zero, it would look like a new node that wants the id n3. The peers would then
-// wrongly advise the admin to replace the working n3.
+// A former member must not look like a new node. For example, n3 is removed, a new machine joins as n3, and then
+// the old n3 restarts. If the old n3 sent zero, the peers would think that it wants to join under a taken id, and
+// would wrongly advise the admin to replace the working n3.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	row, at, err := r.stateRow(name.Node)
 	if err != nil || row.GetDiskId() != name.Disk {
@@ -146,23 +146,21 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 		return false
 	}
 
-	// Do not vote if this node is joining, and is so far behind that its log has no record of its id. A joining
-	// node becomes a voter only after it has caught up, so this node is not a voter yet. The vote request must
-	// therefore be meant for an earlier member with the same id. A candidate that runs an older release would count
-	// this node's vote as that member's.
+	// Do not vote if this node is joining, and its log does not record any data directory for its id yet. Such a
+	// node has not caught up, so it cannot have been made a voter. The request must be meant for an earlier member
+	// with the same id, and a candidate that runs an older release would count the vote as that member's.
 	if joins && !r.hasRecord(name.Node) {
 		return false
 	}
 
-	// Vote only for a candidate whose log has everything that this node has applied. For example, entry 50 removes
-	// n3, and at entry 60 this node joins under the same id. A candidate whose log ends at entry 40 has missed the
-	// removal, and would count this node's vote as the old n3's. So once this node has applied entry 60, it refuses
-	// that candidate. A candidate whose log reaches entry 60 cannot have missed the removal, which was committed
-	// before entry 60 was written.
+	// Vote only for a candidate whose log has everything that this node has applied. That rules out candidates that
+	// would mistake this node for an earlier member with the same id. For example, entry 50 removes n3, and this
+	// node joins as n3 in entry 60. A candidate whose log ends at 40 has missed the removal, and would count this
+	// node's vote as the old n3's. A candidate whose log reaches 60 knows of the removal.
 	//
-	// The checks above are not enough, because they only ask whether this node's log assigns the id n3 to this
-	// node. Raft may still be using an older member list, in which n3 means the old n3. That can happen after a
-	// snapshot from an older release, or if uncommitted entries follow a snapshot.
+	// The checks above do not cover this case. They pass once this node's log has entry 60, but raft may then still
+	// be using an older member list, in which n3 means the old n3. That can happen after a snapshot from an older
+	// release, or if uncommitted entries follow a snapshot.
 	state := r.db.Applied()
 	return last.Reaches(raftlog.Position{Index: state.Index, Term: state.Term})
 }
@@ -179,16 +177,16 @@ func (r *Roster) Lists(id, disk string) bool {
 	return err == nil && (record.Disk == "" || record.Disk == disk)
 }
 
-// Changed returns the position (index and term) of the last log entry that changed clients' data, for example by
-// creating a short link. The first result (stored) is the last such entry in this node's log, and the second
-// (applied) is the last one that this node has applied. Both indexes are reduced by the number of empty entries
-// before them (see Hello.Changed).
+// Changed returns two log positions (index and term): that of the last change in this node's log, and that of the
+// last change that this node has applied. A change is an entry that modifies clients' data, for example by creating
+// a short link. The indexes do not count empty entries (see Hello.Changed).
 //
 // The results decide which side stops if a recovery has split the cluster in two. Normally a node stops if a peer
 // on the other side has applied more than the node itself has stored.
 //
-// A read error must not make either side stop. So after such an error, stored is the highest possible value
-// (UnknownChange), and applied is zero.
+// A read error must not make either side stop. After such an error, the first result is the highest possible
+// position (UnknownChange), so that this node does not think that it is behind. The second result is zero, so that
+// the peer does not think so either.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
