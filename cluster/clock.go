@@ -25,13 +25,12 @@ type ClockSet struct {
 // back, so it stays ahead if a leader once wrote a time in the future. SetClock sets it back to the current
 // leader's time.
 //
-// The current leader's time may be wrong too. So the caller passes its own current time, and SetClock fails unless
-// the two times are close.
+// The current leader's time may be wrong too. As a check, the caller passes its own time in the parameter now.
+// SetClock fails unless that time is close to the leader's.
 //
-// SetClock also corrects the timestamps that were written while the cluster's clock was ahead. That may take
-// several calls, because each call corrects only as many as its deadline allows. The last argument says where to
-// continue. Pass "" in the first call, and then the Next of the previous result, until Next is "". SetClock is safe
-// to repeat.
+// SetClock also corrects the timestamps that were written while the cluster's clock was ahead. If they are too many
+// to correct before the deadline, that takes several calls. Pass "" as the parameter from in the first call. In
+// each further call, pass the field Next of the previous result, until Next is "". SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
 	// Each log entry corrects some rows. The loop stops once half of the time until the deadline
 	// has passed, so that its last entry can finish in time.

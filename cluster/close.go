@@ -45,9 +45,10 @@ func (n *Node) Close() error {
 }
 
 // giveUpLeadership prepares for the node's shutdown. A leader gives the unissued keys in its buffer back to the
-// cluster, and transfers leadership. A follower normally does nothing. But if the leader is stopping too, the
-// follower waits for a limited time until the leader has stopped, because the leader needs a majority to give its
-// keys back.
+// cluster, and transfers leadership.
+//
+// A follower normally does nothing. The exception is when the leader is stopping too. The leader needs a majority
+// to give its keys back, so the follower waits, for a limited time, until the leader has stopped.
 func (n *Node) giveUpLeadership() {
 	if n.raft == nil {
 		return

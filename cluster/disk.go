@@ -25,9 +25,8 @@ type Log raftlog.Log
 // OpenLog opens or creates raft's write-ahead log in dir. Use it to implement a custom Disk with its own file
 // system. The log begins a new file after segmentBytes; 0 means 16 MiB.
 //
-// Do not use OpenLog on a directory that the default Disk has used. The default Disk keeps raft's term and vote in
-// a separate bbolt file. The log that OpenLog returns keeps both in its own files, and would not read that bbolt
-// file.
+// Do not use OpenLog on a directory that the default Disk has used, because raft would forget its term and vote.
+// The default Disk keeps both in a separate bbolt file, which OpenLog does not read.
 func OpenLog(files vfs.FS, dir string, segmentBytes int64) (Log, error) {
 	return raftlog.OpenWAL(files, dir, segmentBytes)
 }

@@ -77,10 +77,10 @@
 //   - A node that has lost its data directory has forgotten its votes and its log. So it may not vote again under
 //     its former identity (package internal/storage/identity).
 //
-// A network partition cannot turn a cluster into two, but a recovery can. In a recovery, an admin makes one
-// surviving node the only member. Suppose that the other nodes run again later, and are a majority of the old
-// cluster. Both sides can then serve until they reach each other. At that point, one side stops, and reports its
-// keys so that the other side does not issue them. See docs/recovery.md.
+// A network partition cannot split a cluster into two that both serve, but a recovery can. A recovery is for a
+// cluster that has lost its majority: an admin makes one surviving node the only member. If a majority of the old
+// nodes runs again later, it serves as a second cluster. As soon as the two clusters reach each other, one of them
+// stops. It reports the keys that it issued, so that the other does not issue them again. See docs/recovery.md.
 //
 // Nodes trust each other. The front end that receives a request decides whether the caller may make it. When the
 // request is a write, the leader checks only the caller's token again.
@@ -100,10 +100,11 @@
 //   - If a token id is unknown on this node, the node catches up and looks again: the token may have been
 //     created through another node. A revoked token cannot change anything, because the leader checks each
 //     change. The token can still read on a node that has not applied the revocation yet.
-//   - If fewer than a majority of the voters have disk space, the leader keeps leading and refuses commands before
-//     they are proposed. So refused commands certainly had no effect, and reads still work. Some disk space stays
-//     reserved for raft's own entries and for the writes of commands that were accepted before.
-//   - If the disk fills up anyway, two kinds of write wait for space: flushes of the state (package store), and
+//   - If fewer than a majority of the voters have free disk space, the leader refuses commands before it proposes
+//     them, so they certainly have no effect. The leader keeps leading, and reads still work. The refusals begin
+//     before the disks are completely full, to leave room for raft's own entries and for commands that were already
+//     accepted.
+//   - If a disk fills up anyway, the node waits for space when it flushes its state (package store), or stores
 //     raft's term and vote (package raftlog). The node stops with ErrDiskFull only if a sync fails, or if it starts
 //     on a full disk. The process should then open the node again.
 //

@@ -50,13 +50,13 @@ func (n *Node) startRaft() error {
 		return fmt.Errorf("log: %w", err)
 	}
 
-	// A new node can reuse the id of a removed member, but must not vote in that member's place. The risk arises
-	// while the node catches up, because it replays old member lists in which its id is a voter. Restrict keeps the
-	// node from granting such votes to other nodes.
+	// A new node can reuse the id of a removed voter. While the new node catches up, it replays old member lists,
+	// which still show that id as a voter. Raft would then let the node vote in the removed member's place. Two
+	// things prevent that:
 	//
-	// That is not enough if an old list has this id as its only voter. The node could then elect itself without
-	// sending or receiving a vote request. So when raft reads such a list from the log, HideSoleVote makes the node
-	// appear in it as a non-voter.
+	//   - Restrict keeps the node from voting for other nodes.
+	//   - HideSoleVote keeps the node from electing itself, which needs no vote request if an old list has this id
+	//     as its only voter. When raft reads such a list from the log, HideSoleVote shows the node as a non-voter.
 	n.transport.Restrict(raftnet.Electorate{
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,

@@ -29,17 +29,17 @@ func (n *Node) Resume(ctx context.Context, idem *pb.IdempotencyKey) (Resumed, er
 	return resumed, err
 }
 
-// ResumeRolledBack tells the cluster that the disks of all nodes were rolled back to snapshots, so that it has
-// forgotten some keys that it issued. The cluster then takes the same precautions as after a recovery. In every key
-// space, it marks a margin of keys as used, to cover the keys that it may have issued. The cluster also suspends
-// small key spaces and the redemption of voucher codes, until an admin resumes them. Unlike in a recovery, all
-// members stay and keep running.
+// ResumeRolledBack tells the cluster that the disks of all nodes were rolled back to snapshots. The cluster has
+// then forgotten which keys it issued after the snapshots, so it takes the same precautions as after a recovery:
 //
-// If the cluster is paused after a long downtime (see Config.MaxDowntime), ResumeRolledBack ends that pause. It
-// also works without a pause.
+//   - In every key space, it marks a number of further keys (the margin) as used, because it may have issued them.
+//   - It suspends small key spaces and the redemption of voucher codes, until an admin resumes them.
 //
-// If the cluster may have issued more keys than the margin covers, pass floors: positions (key numbers) below which
-// no more keys are issued. Otherwise floors may be empty. idem may be nil.
+// Unlike in a recovery, all members stay and keep running. If the cluster is paused after a long downtime (see
+// Config.MaxDowntime), ResumeRolledBack ends that pause. It also works without a pause.
+//
+// Pass floors if the cluster may have issued more keys than the margin covers. A floor is a position (key number),
+// and the cluster skips all keys below it. Otherwise floors may be empty. idem may be nil.
 //
 // The error is ErrRefused unless every member answers and follows the leader, because an absent node may have newer
 // data.

@@ -108,10 +108,11 @@ func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	return n.tokens.Required(ctx, change)
 }
 
-// ExpectTokens makes sure that an admin token exists. Call it if a front end, such as an HTTP server, requires
-// tokens by its own rule, even when the node's settings do not. Whenever the node leads and the cluster has no
-// admin token, the node creates one, and writes it to admin.token in its data directory. ExpectTokens does not
-// change the result of TokensRequired, so it does not affect other front ends.
+// ExpectTokens makes sure that an admin token exists. After the call, whenever the node leads and the cluster has
+// no admin token, the node creates one, and writes it to admin.token in its data directory.
+//
+// Call ExpectTokens if one front end, such as an HTTP server, requires tokens although the node's Config does not.
+// Other front ends are not affected, because the result of TokensRequired does not change.
 func (n *Node) ExpectTokens() { n.tokens.Expect() }
 
 // AdminTokenPlace says where an admin can get a token. It does not contain the token. Its paths are absolute.

@@ -63,8 +63,9 @@ func WithRequireLeader(ctx context.Context) context.Context {
 // Remembers reports whether this node has a stored, unexpired answer for an idempotency key, which normally means
 // that the request with this key is a retry.
 //
-// Call Remembers before you refuse a request because of a condition that can change over time. The first attempt
-// may have succeeded before the condition changed, and the retry should then get the stored answer, not a refusal.
+// A front end should call Remembers before it refuses a request because of a condition that can change over time.
+// The request may be the retry of an attempt that succeeded before the condition changed. Such a retry should get
+// the stored answer, not a refusal.
 //
 // Remembers does not catch up with the leader first, and reports false if it cannot read the state.
 func (n *Node) Remembers(key string) bool {

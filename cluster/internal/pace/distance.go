@@ -10,10 +10,11 @@ import (
 // MaxOverlap bounds the rounds of one kind that overlap because nodes are far apart.
 const MaxOverlap = 32
 
-// Gap decides how to pipeline batches of requests to another node. It returns how long to wait after sending one
-// batch before sending the next, even if the first is still unanswered. The result 0 means not to pipeline, but to
-// wait for each answer. roundTrip is the network's round-trip time, and work is the rest of the time that a batch
-// takes.
+// Gap returns how long a node should wait between sending two batches of requests to another node. After that time,
+// the node sends the next batch even if the previous one is still unanswered (pipelining). A result of 0 means no
+// pipelining: the node should wait for each answer.
+//
+// The time that a batch takes has two parts: roundTrip is the network's round-trip time, and work is the rest.
 //
 // Pipelining only helps if most of the time is spent on the network. If the batches mostly wait for disks or CPUs,
 // a few large batches are faster than many small ones. For example, with 5 ms of work, Gap returns 5 ms for a round

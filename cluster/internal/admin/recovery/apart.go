@@ -14,52 +14,50 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// This file decides whether a node that rejoins its cluster must report the keys and voucher codes in its old data
-// directory. The cluster burns the reported keys: it marks them as used for good.
+// This file decides whether a node that rejoins its cluster must first report the keys and voucher codes in its old
+// data directory. The cluster burns the reported keys: it marks them as used for good.
 //
-// Invariant: a node that has served clients apart from its cluster, as in a split brain, reports before it moves
-// its old data directory aside. Otherwise the cluster would issue the same keys again. The invariant holds only if
-// that directory is readable.
+// A node must report if it has served clients apart from its cluster, as in a split brain. Otherwise the cluster
+// would issue the same keys again. Invariant: such a node reports before it moves its old data directory aside,
+// provided that the directory is readable.
 //
-// But a needless report does harm. Callers may have given some of the keys back for reuse, and burning would waste
-// these keys. So the node first compares its old log with the leader's log, by two rules:
+// Other nodes should not report, because a needless report wastes keys. For example, a caller takes 50,000 keys, an
+// admin takes a snapshot of a follower's VM, and the caller gives the keys back for reuse. If the follower later
+// rejoins from that snapshot and reports, the cluster can burn all 50,000.
 //
-//   - If the leader has the old log's last entry, the leader has all earlier entries too. The node reports nothing.
-//   - If the old log has a committed entry, and the leader has a different entry at that index, the node has served
-//     apart. The node reports.
+// A node that is known to have lost a split brain always reports. Otherwise the node compares its old log with the
+// leader's log, by two rules:
 //
-// The first rule is only valid if the old log does not mix entries from both sides of a split brain. Normally the
-// sides cannot mix, because a node stops before a leader overwrites an entry that the node has applied
-// (raftnet/fork.go).
-//
-// The exception is a split in which both sides elected a leader in the same term. Raft identifies an entry by its
-// index and term, so it sees no conflict, and appends one side's entries to the other's. Such a node ends up with a
-// different state than the leader. For that reason, a node whose state has diverged always reports. This check
-// misses one case: a snapshot from the leader may already have replaced the mixed state.
+//   - The leader has the old log's last entry, and therefore all earlier entries. The node does not report.
+//   - The old log has a committed entry, and the leader has a different entry at that index. The node has served
+//     apart, and reports.
 //
 // Sometimes neither rule applies: the leader has truncated that part of its log, or the old log's last entries may
 // never have been committed. The node then reports in these cases:
 //
-//   - The node lost a split brain, it was stopped because of a stale copy of a data directory, or an admin used
-//     --force.
-//   - A majority of the voters in the old member list no longer run in the cluster, so they could have served on
-//     their own. That holds for a copy of n1 from the time when n1 was the only voter, but not for one follower of
-//     three.
+//   - The node was stopped because of a stale copy of a data directory, or an admin used --force.
+//   - Most voters in the node's old member list no longer run in the cluster, so they could have served on their
+//     own. That is true of a copy of n1 from the time when n1 was the only voter, but not of one follower of three.
 //
-// Under these rules, a node that was started from a stale copy may report although it never served. That cannot be
-// avoided, because such a node can look exactly like one that must report. Suppose that a majority was rolled back,
+// These cases can make a node report although it was only started from a stale copy, and never served. That cannot
+// be avoided, because a node that must report can look exactly the same. Suppose that a majority was rolled back,
 // and one follower stayed intact. That follower must report, because it alone knows the keys that were issued
 // before the rollback. Yet it can have the same terms and member list as a stale copy.
 //
-// Here is an example of a needless report. A caller takes 50,000 keys, an admin takes a snapshot of a follower's
-// VM, and the caller returns the keys. If the follower later rejoins from that snapshot and reports, the cluster
-// can burn all 50,000.
+// Two rare cases remain.
 //
-// In one rare case, a needless report also makes the cluster suspend the redemption of voucher codes. A report
-// lists only the newest 10,000 redemptions. If the cluster has none of these, it assumes that it lacks older
-// redemptions too (codes.Reader.Lacks). Now suppose that the cluster once lost more than 10,000 redemptions, and an
-// admin repeated them all. The cluster lacks nothing, but the repeated redemptions have new timestamps, and so do
-// not match the report.
+// First, an old log can mix entries from both sides of a split brain. The leader may then have the last entry but
+// not the earlier ones, so the first rule fails. Normally logs cannot mix, because a node stops before a leader
+// overwrites an entry that the node has applied (raftnet/fork.go). But if both sides elected a leader in the same
+// term, raft sees no conflict, because it compares only indexes and terms. It appends one side's entries to the
+// other's, and the node's state ends up different from the leader's. So a node whose state has diverged always
+// reports. That check misses a mixed state that a snapshot from the leader has already replaced.
+//
+// Second, a needless report can make the cluster suspend the redemption of voucher codes. A report lists only the
+// newest 10,000 redemptions. If the cluster has none of these, it assumes that it lacks older redemptions too
+// (codes.Reader.Lacks). That assumption is wrong if the cluster once lost more than 10,000 redemptions, and an
+// admin repeated them all. The cluster then lacks nothing, but the repeated redemptions have new timestamps, and so
+// do not match the report.
 //
 // Tests: TestP1_AnOldCopyReportsItsKeys, TestP1_AnOutrunNodeKeepsItsLog, TestP1_ADivergedNodeReportsItsKeys and
 // TestP14_AnOrdinaryRejoinCostsNothing in test/cluster/membership.

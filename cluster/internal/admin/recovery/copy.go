@@ -18,13 +18,13 @@ func (s *Stopped) DeclareCopy() (cluster string) {
 	return s.copy
 }
 
-// IsCopy reports whether this data directory is a copy of a running node's directory. To find out, IsCopy dials the
-// node's address, and checks whether the original node answers there. If the answering node requires TLS, IsCopy
+// IsCopy reports whether this data directory is a copy of a running node's directory. IsCopy dials the node's
+// address, and checks that the node there has the same disk id as this directory. If that node requires TLS, IsCopy
 // can only check that its certificate has the same node id.
 //
-// IsCopy dials even if an earlier start already found the directory to be a copy. The original node may have been
-// lost since then, so that the copy is all that is left. Recovering the copy is then a real disaster recovery, and
-// needs the precautions that Recover skips for a copy.
+// IsCopy dials even if the directory is already marked as a copy, because the original node may have been lost
+// since. The copy is then all that is left, and must not count as a copy: its recovery is a real disaster recovery,
+// and needs the precautions that Recover skips for a copy.
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })

@@ -10,12 +10,13 @@ import (
 
 // This file recovers a node that stops because its state differs from the leader's.
 //
-// A leader writes a hash of its state into its log entries, and a node whose own hash differs stops. So if the
-// leader's state is the corrupt one, all intact nodes stop, and the same entries stop them again at every start.
-// These entries would also stop each node that joins later and applies the log.
+// A leader writes a hash of its state into its log entries. A node that applies such an entry compares the hash
+// with that of its own state, and stops if they differ. So if the leader's state is corrupt, all intact nodes stop.
+// They stop again at every restart, because the entries are still in the log. So would each node that joins later
+// and applies the log.
 //
-// Only the hashes are wrong: the commands in the entries are intact, and were acknowledged. So the recovery keeps
-// the node's state and all entries, and only removes the hashes from the entries.
+// In that case only the hashes are wrong: the commands in the entries are intact, and were acknowledged. So the
+// recovery keeps the node's state and all entries, and only removes the hashes from the entries.
 
 // findDivergence returns the error with which the node would stop at one of the entries that it
 // has not applied yet, or nil. It changes nothing.
@@ -33,18 +34,15 @@ func (d *damaged) planWithoutHashes(diverged *fsm.DivergedError) error {
 	return d.plan.DropChecks()
 }
 
-// isOutvoted reports whether this node's state is probably corrupt, because most voters had a different state. Such
-// a node was normally the leader.
+// isOutvoted reports whether this node's state is probably corrupt, because most voters had a different state.
 //
-// A voter whose state differs from the leader's tells all other nodes, and stops. If the leader's state is the
-// corrupt one, most voters do so. Any node that hears from most voters records the event in its stable store, and
-// isOutvoted reads that record.
+// That normally happens to a leader. If its state is corrupt, each other voter notices that its own state differs,
+// announces that to all nodes, and stops. A node that receives this announcement from most voters writes a record
+// to its stable store. isOutvoted reads that record, but ignores it in two cases:
 //
-// isOutvoted ignores the record in two cases:
-//
-//   - The log has an entry of a later term, which shows that the cluster has worked since.
-//   - This node's own state differs from the leader's. The node is then one of the voters that stopped, and may have
-//     heard from the others just before it stopped.
+//   - The log has an entry of a later term than the record, so the cluster has worked since.
+//   - This node is itself one of the voters that stopped because they differ from the leader. Such a voter can have
+//     the record too, if the others' announcements arrived just before it stopped.
 func (s *Stopped) isOutvoted() bool {
 	if s.damage != nil && s.damage.DivergedFrom != "" {
 		return false

@@ -15,15 +15,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file finds the fork: the point at which a node's log split from its cluster's log, as in a split brain. Such
-// a node reports its leases (batches of keys that a leader reserved), and the cluster burns their keys: it marks
-// them as used for good. The report should leave out the leases from before the fork, which the cluster already
-// knows. Callers may have given some of these keys back for reuse, and burning them would waste them.
+// This file finds the fork: the point at which a node's log split from its cluster's log, as in a split brain.
 //
-// To find the fork, the node sends the cluster a sample of its leases. If the cluster has one of these leases, both
-// sides have applied that log entry and all earlier entries, so the fork is later. (It would be simpler to assume
-// that the fork is at the recovery that split the cluster. But a node that was restarted from a stale copy may have
-// forked earlier.)
+// A node with such a log reports its leases (batches of keys that a leader reserved) to the cluster. The cluster
+// burns their keys: it marks them as used for good. The report should leave out the leases from before the fork.
+// The cluster already knows those, and callers may have given some of their keys back for reuse, which burning
+// would waste.
+//
+// The fork is not always at the recovery that split the cluster, because a node that was restarted from a stale
+// copy may have forked earlier. So the node sends the cluster a sample of its leases. If the cluster has one of
+// these leases too, both sides have applied the same log up to that lease, and the fork is later.
 //
 // This method fails if both sides write an identical lease after the fork. That lease then seems to be from before
 // the fork, and is wrongly left out of the report. Two things make identical leases unlikely:
@@ -33,10 +34,10 @@ import (
 //   - Their keys normally differ, because a leader that is elected after a restart starts its first lease at a
 //     random key (except in tests with Config.NoJumps).
 //
-// Some leases from before the fork must be reported anyway. For example, a caller takes keys with an idempotency
-// key before the fork, and later returns them to the cluster. A stale copy still has the stored answer, and hands
-// out the same keys again if the request is retried there. So the report includes the leases that may have been
-// replayed in this way.
+// Some leases from before the fork must be reported anyway, because the node may have handed out their keys again.
+// For example, a caller takes keys with an idempotency key before the fork, and later gives them back to the
+// cluster. A node that runs from a stale copy does not know that the keys were given back. If the first request is
+// retried on that node, the node answers with the same keys. findReplays finds such leases.
 //
 // Tests: TestALoserLeavesOutTheLeasesFromBeforeTheFork, TestP1_ALoserReportsKeysFromBeforeTheRecovery and
 // TestP1_AnOldCopyReportsTheKeysThatItHasReplayed in test/cluster/membership.
@@ -62,17 +63,16 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 	return newest != nil && used.Purpose == pb.Purpose_LEASE && used.Index <= newest.GetIndex() && used.Time <= newest.GetTime()
 }
 
-// findReplays returns a function that reports whether a lease (a batch of reserved keys) may have been replayed. In
-// a replay, a client retries a request with an idempotency key, and the node hands out the same keys again from its
-// stored answer. Only replays after the fork matter. The fork is the point where the node's log split from the
-// cluster's.
+// findReplays returns a function that reports whether the node may have handed out the keys of a lease (a batch of
+// reserved keys) again after the fork. The fork is the point where the node's log split from the cluster's. A node
+// hands out keys again when a client retries a request with an idempotency key, and gets the stored answer.
 //
-// A replay is possible only if both of these hold:
+// The function reports true if both of these hold:
 //
-//   - The answer was still stored at the fork. Only a direct lease (a lease for a single request) has a stored
+//   - The answer was still stored at the fork. Only a lease for a single request (a direct lease) has a stored
 //     answer, which is kept for fsm.IdempotencyKept.
-//   - A retry may have arrived since the fork. Each retry writes a lease command with an idempotency key to the
-//     log, so findReplays looks for such a command for the same key space. If a part of the log is truncated or
+//   - A retry may have arrived since the fork. Each retry leaves a lease command with an idempotency key in the
+//     log, so any such command for the same key space counts as a retry. If a part of the log is truncated or
 //     unreadable, findReplays assumes that there was a retry.
 func (s *Stopped) findReplays(past commonPast) func(tier *pb.Keyspace, used *pb.Used) bool {
 	var newest *pb.Used // the fork is no earlier than this lease

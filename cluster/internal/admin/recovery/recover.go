@@ -18,21 +18,21 @@ import (
 // Recover adds two entries to the log:
 //
 //   - A raft configuration with only this node. It lets the node elect itself and commit all earlier entries.
-//   - A command that removes the other nodes. Those nodes may have issued keys in log entries that this node lacks,
-//     so the command also burns such keys, which are then never issued. Unless the node is a copy (see
-//     DeclareCopy), the command also suspends the small key spaces (under ten billion keys). They then issue no
-//     keys until an admin resumes them.
+//   - A command that removes the other nodes. Those nodes may have issued keys in log entries that this node lacks.
+//     So the command also burns the keys that they may have issued: it marks these keys as used for good. Unless
+//     the node is a copy (see DeclareCopy), the command also suspends the small key spaces (under ten billion
+//     keys). They then issue no keys until an admin resumes them.
 //
-// A crash leaves both entries or neither. If both are there, the next Open normally completes the recovery by
-// recording it in the identity file. But if Recover was repairing damage or recovering a copy, the admin must run
-// it again.
+// After a crash, the log has both entries or neither. If it has both, the next Open normally completes the
+// recovery, by recording it in the identity file. But if Recover was repairing damage or recovering a copy, the
+// admin must run Recover again.
 //
-// floors may give a floor for each key space: a position (key number) below which all unused keys are burned. A
-// floor also decides a later split brain. If the removed nodes run again and meet this node, one side must stop.
-// With a floor, this node wins, and the removed nodes stop.
+// The parameter floors may give a floor for each key space. A floor is a position (key number), and all unused keys
+// below it are burned. Giving a floor has a second effect. If the removed nodes ever run again and meet this node
+// (a split brain), one side must stop. After a recovery with a floor, the removed nodes are the side that stops.
 //
-// Recover also repairs the Damage that Survivor reports. If the node is the only member, has lost no entry, and
-// gets no floor, that repair is all that Recover does.
+// Recover also repairs the damage that the method Survivor reports. Recover does only that repair, and adds no
+// entries, if the node is already the only member, has lost no entry, and gets no floor.
 func (s *Stopped) Recover(floors fsm.Floors) error {
 	self, lost := s.splitMembers()
 	if err := s.checkRecovery(self, floors); err != nil {
@@ -162,13 +162,13 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 	return nil
 }
 
-// recoveryEntry returns the encoded log entry with the command RecoverCluster. Like a leader's entries, the entry
-// carries a log index and the hash of the state at that index. To get these, recoveryEntry first applies the log to
-// the state.
+// recoveryEntry returns the encoded log entry with the command RecoverCluster. As a leader does, it puts the hash
+// of the state into the entry, with the log index at which the state had that hash. To compute the hash,
+// recoveryEntry first applies the whole log to the state.
 //
 // RecoverCluster also upgrades the cluster to this release's command set (the version of the log's commands). An
-// older release does not know the steps of that upgrade, and must not apply the entry. So the entry names the new
-// command set in its field Version, which makes an older release stop.
+// older release cannot perform that upgrade, so it must not apply the entry. The entry's field Version therefore
+// names the new command set, which makes an older release stop.
 func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, error) {
 	d := s.dir
 	row := &pb.Node{

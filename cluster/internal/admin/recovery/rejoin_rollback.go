@@ -10,12 +10,14 @@ import (
 
 // This file keeps a node from rejoining a cluster whose members were rolled back to stale copies of their data. For
 // example, n1 and n2 are restored from old VM snapshots. They form a working cluster, so the intact n3 looks like
-// the faulty node. If an admin now let n3 rejoin, that would discard the only good copy of the data. So a node that
-// rejoins first checks its peers against what it remembers of them, and refuses a stale copy.
+// the faulty node. If an admin now let n3 rejoin, that would discard the only good copy of the data.
+//
+// So a node that rejoins first compares its peers' progress with what it has seen of them before. It refuses to
+// rejoin if a peer has gone back, because that peer runs from a stale copy.
 //
 // The node skips this check if the admin used --force. It also skips the check if its own data directory is marked
-// as unfit to run (fenced), for example because it lost a split brain. What such a node remembers of its peers
-// cannot be trusted.
+// as unfit to run (fenced), for example because it lost a split brain. Such a node may remember progress from a
+// history that the cluster has abandoned.
 
 // viewOf returns what the node knows about a peer's data directory. It knows nothing about a peer from
 // another lineage: a recovery has burned keys, and an admin has accepted its losses.

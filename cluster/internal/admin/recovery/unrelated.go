@@ -10,10 +10,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// This file detects a report of issued keys that the cluster cannot use. A report lists keys by their numbers, and
-// a cluster's secret decides which key has which number. If the reporting node had founded a separate cluster, its
-// secret differs, and the numbers stand for other keys. The secrets are the same only if one of the two clusters
-// restored a backup of the other.
+// This file detects that the cluster cannot use a node's report of the keys that the node issued. A report lists
+// keys by their numbers, and a cluster's secret decides which key has which number. So a report is useless if the
+// node had founded a separate cluster with another secret: the same numbers then stand for other keys. (Two
+// clusters share a secret only if one of them restored a backup of the other.)
 //
 // For example, n1 starts with an empty data directory, founds a cluster, creates the key space "orders", and issues
 // keys. The cluster that n1 really belongs to has "orders" too, but numbers the keys differently. So that cluster

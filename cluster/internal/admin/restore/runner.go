@@ -13,9 +13,9 @@
 //     follower catches up later.
 //   - If a follower is slow but makes progress, the other nodes wait for it for up to 10 minutes.
 //
-// While a node builds the new state, it remembers each row that clients change, so that it can copy these changes
-// into the new state. That memory is limited: if clients create about a million links meanwhile, the node may have
-// to start over.
+// Clients keep writing while a node builds the new state. The node remembers each row that they change, so that it
+// can copy these changes into the new state. The memory for that is limited: if clients create about a million
+// links meanwhile, the node may have to build the new state again.
 //
 // A node may reach the log entry with the switch before its new state is ready. It then builds the whole state
 // while it applies that entry, and writes stall until it has finished.

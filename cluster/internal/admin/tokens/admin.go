@@ -33,22 +33,27 @@ import (
 //   - An operator requests a token by creating the file admin.token.request in a node's data directory. That node
 //     then creates the token, because anybody who can write to the directory is entitled to one.
 //
-// The token's text is stored only in the data directory of the node that creates it. The node writes the text to
-// admin.token.new, proposes the token, and renames the file to admin.token once the state has the token. The table
-// shows what happens if the node is killed between these steps:
+// The token's text is stored only in the data directory of the node that creates it. The node takes four steps:
 //
-//	killed                             when the node starts again
-//	before admin.token.new is synced   the file contains no token; the next leader creates one
-//	after that                         the leader proposes this token if there is still none;
-//	                                   otherwise it removes the file
-//	after the command is in the log    the file is renamed, and the token is shown
-//	after the rename                   the token is in the file; it may not have been shown
+//   - It writes the text to admin.token.new, and syncs that file.
+//   - It proposes the token, as a command for the log.
+//   - Once the state has the token, it renames the file to admin.token.
+//   - It shows the token to the operator.
+//
+// If the node is killed in between, this happens after its restart:
+//
+//	killed                        after the restart
+//	before the sync               the file contains no token; the next leader creates one
+//	after the sync                if the node leads, it proposes the token in the file,
+//	                              or removes the file if an admin token exists by now
+//	once the command is logged    the node renames the file, and shows the token
+//	after the rename              the token is in admin.token, but may never be shown
 //
 // The token in admin.token is never proposed again, because it may have been revoked.
 //
-// The operator can withdraw a request by removing admin.token.request. The withdrawal has certainly worked if the
-// operator then finds neither admin.token.new nor a new admin.token. That holds because of the order of the node's
-// steps: it writes admin.token.new, checks that the request is still there, and only then proposes the token.
+// The operator can withdraw a request by removing admin.token.request. After the node has written admin.token.new,
+// it checks that the request is still there, and only then proposes the token. So if the operator removes the
+// request, and then finds neither admin.token.new nor a new admin.token, no token will be created.
 //
 // If the cluster has reached its limit of tokens, the node explains that in the file admin.token.refusal.
 const (
@@ -171,12 +176,13 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	return a.show(path, text)
 }
 
-// acceptRequest generates the admin token that the operator has requested, writes it to the file at the path
-// pending, and returns it. It returns "" if the operator has withdrawn the request.
+// acceptRequest generates the admin token that the operator has requested, writes it to admin.token.new, and
+// returns it. The parameter pending is the path of that file. acceptRequest returns "" if the operator has
+// withdrawn the request.
 //
-// acceptRequest waits for a leader before it writes the file, so that a request that is made and withdrawn during
-// an outage creates no token. If acceptRequest wrote the file at once, the token could still be created whenever a
-// leader appears, and the operator could not know whether the withdrawal had worked.
+// Once the file is written, the token may be created whenever a leader appears. So acceptRequest waits for a leader
+// before it writes the file. An operator who makes and withdraws a request during an outage can then be sure that
+// no token is created later.
 func (a Admin) acceptRequest(ctx context.Context, pending string) (string, error) {
 	if err := a.catchUp(ctx); err != nil {
 		return "", err

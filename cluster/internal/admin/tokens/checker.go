@@ -67,9 +67,9 @@ func (c *Checker) AuthenticateChange(ctx context.Context, token string) (fsm.Bea
 // The cluster may have begun to require tokens while this node was down. So after the node's start, a write waits
 // until the node has caught up with the leader. A read normally waits only briefly (awaitRecent).
 //
-// Catching up once is enough, because the node cannot miss a later change. The cluster only begins to require
-// tokens when all members run with --auth on. So either this node has that flag, and requires tokens anyway, or it
-// lacks the flag, and the cluster cannot make the change until the node restarts.
+// Catching up once is enough. The cluster only begins to require tokens when all members run with --auth on. If
+// this node runs with --auth on, it requires tokens anyway. If it does not, the cluster cannot begin to require
+// tokens until this node restarts.
 func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if c.KnownRequired() {
 		return true, nil
@@ -89,8 +89,10 @@ func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	return c.Machine.TokensRequired(), err
 }
 
-// awaitRecent waits until this node's state is recent enough to authorize reads. Normally it waits only briefly.
-// But on a new node, it waits until the node has caught up completely. A new node replays the log from the
+// awaitRecent waits until this node's state is recent enough to authorize reads. Normally it waits only briefly,
+// just after the node's start.
+//
+// On a new node, however, it waits until the node has caught up completely. A new node replays the log from the
 // beginning, so halfway through, its state may still accept tokens that were revoked long ago.
 func (c *Checker) awaitRecent(ctx context.Context) error {
 	if c.IsNew && !c.Progress.EverCaughtUp() {
