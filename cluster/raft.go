@@ -54,7 +54,7 @@ func (n *Node) startRaft() error {
 	// which still show that id as a voter. Raft would then let the node vote in the removed member's place. Two
 	// things prevent that:
 	//
-	//   - Restrict keeps the node from voting for other nodes.
+	//   - Restrict keeps the node from granting such votes to other nodes.
 	//   - HideSoleVote keeps the node from electing itself, which needs no vote request if an old list has this id
 	//     as its only voter. When raft reads such a list from the log, HideSoleVote shows the node as a non-voter.
 	n.transport.Restrict(raftnet.Electorate{
