@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
@@ -335,11 +336,11 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 	} else {
 		space := spaceName(op.Keyspace)
 		at := nameOfKey{space, key}
-		// The world also signs receipts for leases that never were. After a disaster, they pass for those of lost entries.
-		mayBeOfLostLease := op.Receipt != nil && len(check.Must(p.d.m.State()).EarlierReceiptSecrets) > 0
 
 		// If a returned key is excluded, nobody else gets it, and its last holder may still bind it.
-		if h := p.keys[at]; !mayBeOfLostLease && (h == nil || h.gone && !p.excluded[at]) {
+		h := p.keys[at]
+		nobodyHasIt := h == nil || h.gone && !p.excluded[at]
+		if nobodyHasIt && !p.mayBeOfLostLease(op, h) {
 			return fmt.Sprintf("nobody has the key: %+v", h)
 		}
 		p.names[r.Key] = space
@@ -347,6 +348,16 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 	p.linked[key] = p.names[r.Key]
 	p.links[r.Key] = proto.CloneOf(r.Link)
 	return ""
+}
+
+// mayBeOfLostLease reports whether the receipt in op may come from a log entry that a disaster lost. The world also
+// signs receipts for leases that never were, and nobody can tell the two apart. Such a receipt is older than the
+// disaster, and its key has not been leased since. last is the key's last holder, or nil.
+func (p *promises) mayBeOfLostLease(op *pb.CreateLink, last *holder) bool {
+	state := check.Must(p.d.m.State())
+	_, secret := receipts.OpenWithAny(op.Link.Owner, state.ReceiptSecret, state.EarlierReceiptSecrets, op.Receipt)
+	isOlder := secret != nil && !bytes.Equal(secret, state.ReceiptSecret)
+	return isOlder && (last == nil || last.burned)
 }
 
 // holderOf returns who has a key that can have a link, or nil.
@@ -508,5 +519,63 @@ func TestPromisesRefuseLinksOfKeysThatOthersCanGet(t *testing.T) {
 		op := c.GetCreateLink()
 		answer := &pb.Result{Key: op.TakenKey + op.Alias, Link: op.Link}
 		check.NotEqual(t, p.created(op, answer), "")
+	}
+}
+
+func TestPromisesTrustOnlyAReceiptThatADisasterMayHaveLost(t *testing.T) {
+	d := newDriver(t)
+	earlier := Receipt{}.Seal(nil, d.m.ReceiptSecret())
+	d.ok(recovery())
+	current := Receipt{}.Seal(nil, d.m.ReceiptSecret())
+
+	for name, c := range map[string]struct {
+		last    *holder
+		receipt []byte
+		isFault bool
+	}{
+		"an earlier receipt for a key that nobody had": {nil, earlier, false},
+		"an earlier receipt for a key returned before": {&holder{gone: true, burned: true}, earlier, false},
+		"an earlier receipt for a key returned since":  {&holder{gone: true}, earlier, true},
+		"a current receipt for a key that nobody had":  {nil, current, true},
+		"a current receipt for a key returned before":  {&holder{gone: true, burned: true}, current, true},
+		"a forged receipt": {nil, []byte("forged"), true},
+		"no receipt":       {nil, nil, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPromises(d)
+			if c.last != nil {
+				p.keys[nameOfKey{digits, "1234"}] = c.last
+			}
+			op := linkByWriter("1234", c.receipt).GetCreateLink()
+
+			fault := p.created(op, &pb.Result{Key: "1234", Link: op.Link})
+			check.Equal(t, fault != "", c.isFault)
+		})
+	}
+}
+
+// A deleted link's key may also be an alias in another domain only if an admin has put the link back as an alias.
+func TestPromisesShareOnlyAKeyThatCameBackAsAnAlias(t *testing.T) {
+	for name, c := range map[string]struct {
+		putBack *pb.Command
+		next    *pb.Command
+		isFault bool
+	}{
+		"an alias, then the same alias":        {putBack("abcdef"), alias("abcdef"), false},
+		"an alias, then a taken key":           {putBack("abcdef"), taken(wide, "abcdef"), true},
+		"a generated key, then the same alias": {putBackGenerated("abcdef"), alias("abcdef"), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPromises(newDriver(t))
+			p.names["abcdef"] = wide
+			p.linked["abcdef"] = wide
+			op := c.putBack.GetCreateLink()
+			check.Equal(t, p.created(op, &pb.Result{Key: "abcdef", Link: op.Link}), "")
+
+			op = inDomain("other.example", c.next).GetCreateLink()
+			fault := p.created(op, &pb.Result{Key: LinkID(op.Domain, "abcdef"), Link: op.Link})
+			check.Equal(t, fault == "the key had a link in another domain", c.isFault)
+			check.Equal(t, fault != "", c.isFault)
+		})
 	}
 }
