@@ -35,7 +35,7 @@ var summarySections = []struct {
 		{"batch-idempotent-postgres", "1,000 new links per request, safe to retry", "Postgres with standbys"},
 		{"import-export", "Import with keys, tags, visits and dates", "Postgres with standbys"},
 		{"redeem-postgres", "Redeemed vouchers, not safe to retry", "Postgres with standbys"},
-		{"latency-bulk-follower-p50", "Bulk load: a key through a follower, median", "Postgres with standbys"},
+		{"latency-bulk-follower-p50", "Latency of a key during an import, median", "Postgres with standbys"},
 		{"silent", "Pause after the leader goes silent", "etcd"},
 		{"sick-disk", "Pause after the leader's disk gets slow", "etcd"},
 		{"kill", "Pause after kill -9, with all links", ""},
