@@ -95,8 +95,9 @@
 //
 // Measured on 2 shared cores with 8-byte random keys and 100-byte values; see bench_test.go.
 //
-// Pebble's Get does not use the bloom filters of the last level (L6). So lookups use iterators, which do use these
-// filters. Looking up an absent key then takes 1.4 us instead of 8 us.
+// Pebble's Get does not use the bloom filters of the last level (L6). So the store looks rows up with iterators, which
+// do use these filters. Among a million rows, looking up an absent key takes 1.4 us this way, and 8 us with Pebble's
+// Get.
 //
 // A batch reuses its iterators. Checking that a key is absent and then putting it takes 2.6 us this way, compared
 // with 7.8 us for Get and Set on Pebble's indexed batch.

@@ -8,9 +8,8 @@ import (
 )
 
 // pointRead holds the iterator options for looking up a single key. They enable the bloom filters of Pebble's last
-// level. Pebble's own Get does not use these filters, so it reads a data block for every absent key. With a million
-// rows in memory, such a Get takes 8 us, and a lookup with the filters 3.6 us. If the block is not in memory, Get
-// also has to read the disk.
+// level, so most lookups of an absent key read no data block. Pebble's own Get ignores these filters. It reads a data
+// block for every absent key, from the disk if the block is not in memory. doc.go has the measurements.
 var pointRead = &pebble.IterOptions{UseL6Filters: true}
 
 // lookup reads single rows of one source, and reuses its iterator. The zero value is ready to use.
