@@ -19,9 +19,9 @@ type Applied struct {
 	Chain uint64
 }
 
-// next returns the log position after one more entry, with Chain extended by that entry's writes. The caller passes
-// the writes as two hashes. The parameter adds is the hash of the entry's calls of Batch.Add, and puts is the hash
-// of all its other writes. Both hash Pebble's batch encoding (kind, key length, key, value length, value).
+// next returns the log position after one more entry, and extends Chain with that entry's writes. The writes come as
+// two hashes: "adds" covers the entry's calls of Batch.Add, and "puts" covers all its other writes. Each write is
+// hashed in Pebble's batch encoding (kind, key length, key, value length, value).
 //
 // Chain does not cover the term, which is not part of the state.
 func (a Applied) next(index, term, adds, puts uint64) Applied {

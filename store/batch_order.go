@@ -52,9 +52,11 @@ type rowWrite struct {
 	deletes    bool
 }
 
-// merge combines the two Pebble batches, b.added and b.pb, into b.added. If there are many writes, it sorts them by
-// key. Pebble's write buffer (the memtable) is a skip list. With sorted keys, each insert can continue from the
-// previous one, which takes half as long as a new search of the list.
+// merge collects all writes of the Batch in one Pebble batch: it appends the writes of b.pb to those of b.added.
+//
+// If there are many writes, merge also sorts them by key, which speeds up the commit. Pebble inserts the writes into a
+// skip list (the memtable). With sorted keys, each insert continues where the previous insert ended, and takes half as
+// long as a new search of the list.
 func (b *Batch) merge() error {
 	count := int(b.added.Count() + b.pb.Count())
 	if count < sortFrom || count > sortIndexMask || b.cleared { // a Clear must keep its place among the writes

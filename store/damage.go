@@ -65,11 +65,11 @@ func (db *DB) RecheckDamage(ctx context.Context) {
 	}
 }
 
-// KeepDamage marks the state as damaged beyond repair, so that the store can still be opened to read the intact rows.
-// Without the mark, Open would start any pending compaction, which would reach the damaged rows and make Open fail.
+// KeepDamage marks the state as damaged beyond repair, and stores cause as the reason. From then on, every Open acts as
+// if Options.RowsOnly were set, and DB.Damage returns ErrDamagedRows with that cause.
 //
-// With the mark, every Open acts as if Options.RowsOnly were set, and so does not compact. DB.Damage then returns
-// ErrDamagedRows with the given cause.
+// The mark keeps the intact rows readable. A normal Open starts any pending compaction, and fails when the compaction
+// reaches the damaged rows. With RowsOnly, Open does not compact.
 func (db *DB) KeepDamage(cause string) error {
 	s, err := db.acquire()
 	if err != nil {

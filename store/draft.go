@@ -177,9 +177,9 @@ func (d *Draft) detach() (s *state) {
 	return s
 }
 
-// Switch replaces the whole state with the Draft d, as the effect of the log entry with the given index and term.
-// Like EndEntry, it ends that entry. Switch is faster than Replace, because the new rows are already written: it
-// only has to flush the writes since the last Draft.Settle.
+// Switch replaces the whole state with the Draft d. The replacement counts as the effect of the log entry with the
+// given index and term, so do not call EndEntry for that entry. Switch is faster than Replace, because the new rows are
+// already written. It only has to flush the rows that Draft.Settle has not flushed yet.
 //
 // The hash by which replicas compare their states (Applied.Chain) covers the Draft's final rows, regardless of the
 // order in which they were written.

@@ -13,9 +13,9 @@ import (
 
 // The errors of the store, for errors.Is. They also wrap their cause.
 //
-// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. When package fsm replays very
-// old log entries (command sets 1 and 2), it stores these texts in the replicated state. A changed text would make
-// the nodes' states differ.
+// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. When a node replays a log entry
+// from a very old release (command set 1 or 2), package fsm may store such a text in the replicated state. Nodes with
+// different texts would then have different states.
 var (
 	// ErrLocked: another process, or another DB in this process, has the directory open.
 	ErrLocked = errors.New("store: directory is in use by another process")

@@ -131,13 +131,12 @@ func (s *gapSet) noteDeletion(key []byte) {
 // put updates the gaps after a row was written. A gap is a key range that has only deleted rows, so that reads can
 // skip it. If the new row lies within a gap, put splits the gap into the parts below and above the row.
 //
-// put keeps a part only if that part probably has deleted rows. Otherwise, writing many rows in key order would leave
-// a useless gap after each row. The store has an estimate of how many deleted rows a gap has, but does not know where
-// they are. So put assumes that they are spread evenly.
+// put drops a part that probably has no deleted rows. Otherwise, writing many rows in key order would leave a useless
+// gap after each row. The store knows roughly how many deleted rows a gap has, but not where they are, so put assumes
+// that they are spread evenly.
 //
-// That assumption is unreliable for a gap that has never been split. Such a gap may extend far beyond its last
-// deleted row, up to the end of the range that a lookup searched. So the first split of a gap always keeps both
-// parts.
+// The first split of a gap always keeps both parts, because the deleted rows of a new gap may all be near its start:
+// the gap may extend to the end of the range that a lookup searched, far beyond the last deleted row.
 func (s *gapSet) put(key []byte) {
 	t := Table(key[0])
 	ahead := s.of(t).after(key)

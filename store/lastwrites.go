@@ -6,13 +6,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// lastWrites remembers roughly when each key was last written, in a hash table of fixed size. The method note records
-// a write. The method bound returns a log index after which the key has not been written; the real last write may be
-// earlier. One goroutine may call note while others call bound.
+// lastWrites is a hash table of fixed size that remembers roughly when each key was last written. The method note
+// records a write. The method bound returns an upper bound on the log index of a key's last write. One goroutine may
+// call note while others call bound.
 //
-// A key's hash selects a bucket, and 16 more bits of the hash are the key's tag. A bucket has seven slots, which hold
-// the most recently written tags, each with its log index. An eighth tag evicts the oldest. The evicted log index
-// then serves as the bound for all keys of the bucket that have no slot.
+// A key's hash selects a bucket. The bucket does not store the key, only a tag: 16 more bits of the hash. A bucket has
+// seven slots, each with a tag and the log index of its last write. When an eighth tag is written, the oldest tag is
+// evicted. The log index of the evicted tag becomes the bound for all keys of the bucket that have no slot.
 //
 // For example, eight keys of one bucket are written at the indexes 1 to 8. The last seven have slots, so their
 // bounds are exact. Any other key of the bucket gets the bound 1, even if it was never written.

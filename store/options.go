@@ -64,13 +64,12 @@ const (
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
-	// l0Compaction is Pebble's L0CompactionThreshold. Pebble compacts level 0 when the number of its sublevels
-	// (layers of overlapping files) reaches half of this value, so here at 5 sublevels.
+	// l0Compaction is Pebble's L0CompactionThreshold. With the value 10, Pebble compacts level 0 once that level has 5
+	// sublevels (layers of overlapping files): the limit is half of the value.
 	//
-	// The value is higher than Pebble's default of 4, to make compactions rarer. They are expensive because kgs
-	// writes random keys: level 0 overlaps all of the next level, so every compaction rewrites that whole level.
-	// Fewer, larger compactions save a tenth of the CPU time of an import, at the cost of one more bloom filter check
-	// per read.
+	// Pebble's default value is 4. A higher value makes compactions rarer. Compactions are expensive because kgs writes
+	// random keys: level 0 overlaps all of the next level, so every compaction rewrites that whole level. Fewer, larger
+	// compactions save a tenth of an import's CPU time. The cost is one more bloom filter check per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 
@@ -123,26 +122,27 @@ func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
 
-// draftRoom returns by how many bytes the block cache is enlarged while a restore builds a new state (a Draft).
+// draftRoom returns how many bytes to add to the block cache while a restore builds a new state (a Draft).
 //
-// Pebble subtracts the memory of its memtables from the cache's capacity, and a restore needs extra memtables: the
-// Draft has its own, and the restore's scans keep old memtables alive. In a small cache, they could leave no room
-// for blocks. Every lookup would then have to read a whole bloom filter from disk.
+// Pebble subtracts the memory of its memtables (write buffers) from the cache's capacity. During a restore there are
+// more memtables than usual: the Draft has its own, and the restore's scans keep old memtables alive. Without the extra
+// bytes, a small cache could have no room left for blocks. Every lookup would then read a whole bloom filter from disk.
 func (o Options) draftRoom() int {
 	mib := max(8*int64(o.MemTableBytes)-o.CacheBytes, 0) >> 20 // Pebble mistakes a few bytes for a released reservation
 	return int(mib << 20)
 }
 
-// fileBytes returns the size of new files in the nth level that has files, counted from 0.
+// fileBytes returns the target size of Pebble's files in one level. n is 0 for level 0, 1 for the next level that is in
+// use, and so on.
 //
-// Pebble's default is 2 MiB in level 0, and twice as much in each further level. Such small files slow down lookups
-// of random keys: an iterator keeps only one file of each level open, so most lookups must switch files in every
-// level. So fileBytes raises the size to at least an eighth of a memtable, which is 8 MiB with 64 MiB memtables.
+// Pebble's default is 2 MiB in level 0, and doubles with each level. Such small files slow down lookups of random keys:
+// an iterator keeps only one file of each level open, so most lookups must switch files in every level. So fileBytes
+// returns at least an eighth of a memtable's size, for example 8 MiB with 64 MiB memtables.
 //
-// Do not raise that minimum, because a file's bloom filter must fit into one shard of the block cache, or Pebble does
-// not cache it. With short rows, the filter takes up to a quarter of the file, and on a machine with many cores a
-// shard can be as small as 4 MiB. With files of 16 MiB, each lookup on such a machine read the filter from disk
-// again, and took a millisecond.
+// Do not raise that minimum, or the files' bloom filters may become too large to cache. The block cache is split into
+// shards, and Pebble caches a filter only if it fits into one shard. On a machine with many cores, a shard can be as
+// small as 4 MiB. With short rows, a filter takes up to a quarter of its file. So with 16 MiB files, every lookup on
+// such a machine read the filter from disk, and took a millisecond.
 func (o Options) fileBytes(n int) int64 {
 	return max(2<<20<<n, int64(o.MemTableBytes/8))
 }

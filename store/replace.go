@@ -8,8 +8,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Replace replaces the whole state with the rows that the callback puts, as the effect of the log entry with the
-// given index and term. Like EndEntry, it ends that entry, and Applied.Chain covers the new rows.
+// Replace replaces the whole state with new rows. It calls the function rows, which must pass each new row to put. The
+// replacement counts as the effect of the log entry with the given index and term: Replace calls EndEntry itself, and
+// includes the new rows in the hash by which replicas compare their states (Applied.Chain).
 //
 // Replace returns nil once the new state is durable and visible to reads. On an error, the old state stays in use,
 // without any write of this batch. After Replace, the batch can only be closed.

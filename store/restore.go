@@ -112,11 +112,11 @@ func (db *DB) replace(old *state, build func() (*state, error)) (Applied, error)
 
 // install puts a complete, durable state in the place of the old one. On an error it closes the new state.
 func (db *DB) install(old, fresh *state) error {
-	// From here on, writes of the new state must wait for space if the disk is full, and arm switches that on. (While
-	// the state was being built, they failed at once.) The disk now holds both states and may well fill up, and a
-	// compaction of the new state must not fail in the middle of the switch.
+	// While the new state was being built, its writes failed at once if the disk was full. After the call of arm, they
+	// wait for space instead. The disk now holds both states and may well fill up, and that must not fail a compaction
+	// of the new state in the middle of the switch.
 	//
-	// A write may have failed just before arm. The check below misses that failure if Pebble has not reported it yet.
+	// The check after arm catches the writes that failed earlier. It misses a failure that Pebble has not reported yet.
 	// In that rare case the node stops, and restarts with the new state.
 	fresh.failure.arm(func(error) {})
 	if err := fresh.failure.Err(); err != nil {

@@ -8,10 +8,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableTarget is the uncompressed size at which a restore starts the next table file. It is similar to the
-// size of Pebble's own files. Larger files would slow down lookups: each file has one bloom filter, and a
-// filter that is too large to stay in the cache is read from disk on every lookup. With 64 MiB files of short
-// rows, a lookup took 0.9 ms while the memtables were full.
+// tableTarget is the uncompressed size at which a restore starts the next table file. It is similar to the size of
+// Pebble's own files.
+//
+// Larger files would slow down lookups. Each file has one bloom filter, and a filter that is too large to stay in the
+// cache is read from disk on every lookup. For example, with 64 MiB files of short rows, a lookup took 0.9 ms while
+// full memtables took up part of the cache.
 const tableTarget = 8 << 20
 
 // bottomLevel is the level of the tables of a restore, which are the only files of a new Pebble

@@ -59,10 +59,12 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	// pebble.Open can take seconds. Although the store writes no WAL, Pebble keeps an empty WAL file. Open flushes
 	// that file, and then waits for the compactions that the flush has started.
 	//
-	// Do not remove the WAL file to save that time. The flush also syncs Pebble's manifest (its list of files), and
-	// that sync is needed. The previous process may have been killed before it synced the manifest. Open deletes the
-	// files that this manifest no longer lists. Without the sync, a power loss could then bring back an older
-	// manifest, which still needs the deleted files.
+	// Do not remove the WAL file to save that time, because the flush also syncs Pebble's manifest (its list of files).
+	// Without that sync, the state could be lost like this:
+	//
+	//  1. A process updates the manifest, and is killed before it syncs the update.
+	//  2. The next Open reads the updated manifest, and deletes the files that it no longer lists.
+	//  3. A power loss brings back the older manifest, which needs the deleted files.
 	//
 	// Only a Checkpoint from another node comes without the WAL file. That is safe, because its files are durable
 	// already.

@@ -204,12 +204,12 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver decides whether members whose host names did not resolve have stopped. Kubernetes and Docker Compose
-// remove the DNS name of a stopped container. So trustResolver looks up each such name again, and marks the member as
-// stopped if the name still does not resolve.
+// trustResolver marks a member as stopped if its host name does not resolve, because Kubernetes and Docker Compose
+// remove the DNS name of a stopped container. It considers only the members whose first lookup failed, and probes each
+// of them once more.
 //
-// That conclusion is wrong if the DNS resolver is down, or belongs to another network. So trustResolver first looks
-// up knownHost (--known-host), a name that must resolve, and returns an error if that lookup fails.
+// A lookup also fails if the DNS resolver is down, or belongs to another network. To rule that out, trustResolver first
+// looks up knownHost (--known-host), a name that must resolve, and returns an error if that lookup fails.
 func (v survivorView) trustResolver(ctx context.Context, web *http.Client, knownHost string, within time.Duration) error {
 	lookup, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -295,8 +295,8 @@ func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Surviv
 	return view
 }
 
-// probe contacts a member and records whether it is running. The member counts as ready if it passes the
-// readiness check, for which it needs a majority.
+// probe contacts a member and records whether it is running. It starts with the readiness check, which a member passes
+// only if it is part of a majority. A member that passes is recorded as ready.
 //
 // A failed check does not prove that the member has stopped: its certificate may be unverifiable, its process may
 // be paused, or its HTTP port may be closed to this machine. So probe also dials the member's HTTP and cluster

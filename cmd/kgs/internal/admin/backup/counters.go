@@ -12,16 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters corrects the result of a restore (done) before the command prints it. The result says how many keys are
-// burned (discarded) and how many are left, but both numbers would mislead the admin:
+// useCounters corrects the result of a restore, "done", before the command prints it. The result says how many keys are
+// burned (discarded) and how many are left. Both numbers would mislead the admin: "burned" includes keys that were
+// issued after the backup, and "left" includes keys that an admin has excluded from being issued. So useCounters
+// replaces both with the key space's current counters.
 //
-//   - "Burned" includes keys that were issued after the backup.
-//   - "Left" includes keys that an admin has excluded from being issued.
-//
-// So useCounters fetches each key space's current counters, and puts those into done.
-//
-// A counter is a total for the whole key space, whereas done has one entry for each key length. So all entries of a
-// key space get the same totals, and the command prints just one of them, the last.
+// The counters are totals for a whole key space, but the result has one entry for each key length. Every entry gets the
+// totals, and the command prints only the last entry of each key space.
 //
 // JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the restore
 // itself succeeded.
@@ -58,9 +55,9 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 // cost is the number of keys that each key space has burned (discarded because they may have been issued), and the
 // number that it has left.
 //
-// before and after are the node's key counts from before and after the recovery. If they are equal, the recovery has
-// not taken effect yet, so the estimates stay. That happens if earlier log entries, which only a running node can
-// apply, are still waiting in front of the recovery's entry.
+// The parameters "before" and "after" are the node's key counts from before and after the recovery. Equal counts mean
+// that the node has not applied the recovery's log entry yet, so the estimates stay. That happens if earlier log
+// entries are still unapplied, because only a running node can apply those.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false

@@ -61,13 +61,12 @@ func printLongerKeys(s *remote.Session, k client.Keyspace, reach uint64) {
 	}
 }
 
-// shareBelow estimates what fraction of its free keys the key space k would lose if an admin set a floor at position.
-// A position is the number of a key, counted through all key lengths, shortest keys first. Setting a floor discards
-// all free keys below that position. For example, if 1,000 keys are free and 250 of them lie below position, the
-// result is 0.25.
+// shareBelow estimates what fraction of its free keys the key space k would lose if an admin set a floor. The keys of a
+// key space are numbered, shortest keys first, and a floor discards all free keys whose number is less than "position".
+// For example, if 1,000 keys are free and the floor would discard 250 of them, the result is 0.25.
 //
-// Some of the keys that count as free here will never be issued, because an admin excluded the key or a user chose it
-// as a link's name. Such keys are spread evenly over the positions, so they do not change the fraction.
+// The estimate also counts some keys as free that will never be issued, because an admin excluded them or a user chose
+// them as link names. Such keys are spread evenly over the numbers, so they do not change the fraction.
 func shareBelow(ctx context.Context, s *remote.Session, now *pb.BackupHeader, k client.Keyspace, position uint64) (float64, error) {
 	var below, free, start, leasedTo uint64
 	inTier := map[int]uint64{} // where the position is in each tier

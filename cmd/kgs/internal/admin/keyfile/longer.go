@@ -46,9 +46,9 @@ func (l longerKeys) count() (sum int) {
 // grow by one digit at a time: if keys of 12 digits were in use, the file would also have keys of 7 to 11 digits. So
 // joined reports the entry only if the file lacks one of those lengths.
 //
-// That test is not enough for keys that were stored as integers, and so lost their leading zeros. For example, 999995
-// and 000002 join to form 9999952, which is just one digit longer than a key. For such files, joined also reports an
-// entry if fewer than minPaddedKeys entries have the same length.
+// That test is not enough if the keys were stored as integers, and lost their leading zeros. For example, 999995 and 2
+// (the key 000002) run together as 9999952. That entry has 7 digits, so no length is missing. For such files, joined
+// also reports an entry if its length is rare: fewer than minPaddedKeys entries have that length.
 func (l longerKeys) joined(f Form) (_ Entry, ok bool) {
 	for i, extra := range slices.Sorted(maps.Keys(l)) {
 		keys := l[extra]

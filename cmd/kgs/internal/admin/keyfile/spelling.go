@@ -7,9 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// mayForgive reports whether text could be a valid key in a different spelling, such as a voucher code that is printed
-// in groups with hyphens. The cluster accepts different spellings only for voucher codes, and for keys in Crockford's
-// base32 alphabet. The check is only approximate: the cluster may still refuse a text that passes.
+// mayForgive reports whether the cluster might accept text as another spelling of a key, such as a voucher code that is
+// printed in groups with hyphens. The cluster accepts other spellings only for voucher codes, and for keys in
+// Crockford's base32 alphabet. The check is approximate: the cluster may refuse the text even if the result is true.
 func (f Form) mayForgive(text string) bool {
 	if !f.redeemable && !strings.EqualFold(f.space.Alphabet, keyspace.Alphabets["crockford32"]) {
 		return false

@@ -20,10 +20,12 @@ import (
 // This file reports members of the cluster that clients cannot reach, because a firewall rule or a certificate is
 // wrong. Clients can then use fewer nodes than the status shows.
 //
-// A request to an address in --addr can also fail because the address is stale, or leads to another cluster. Separate
-// clusters have their own error, errNotOneCluster in addresses.go. Word the errors in this file so that nobody
-// mistakes them for that one. The manual's cure for errNotOneCluster is to keep one cluster and give up the data of
-// the others, which would be wrong for a member that is merely unreachable.
+// The errors in this file must not read like errNotOneCluster (addresses.go), which says that the addresses in --addr
+// lead to separate clusters. For that error, the manual tells the admin to keep one cluster and give up the data of the
+// others. That would be the wrong cure for a member that is merely unreachable.
+//
+// A failed request alone does not show that a member is unreachable: the address may also be stale, or lead to another
+// cluster.
 
 // unusable returns the error for a member's address at which requests fail. id is "" if it is not
 // known which member that is.

@@ -12,16 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// keptID returns the id of a fake node, whose purpose is to keep the certificate of host. The base URL used to have
-// that host, and short links with it may have been printed. So the certificate is still needed.
+// keptID returns the id of a fake node that keeps the cluster from dropping the certificate of host.
 //
-// The cluster stores one row of ACME settings for each node. The fake node's row names the former host, and has the
-// id "~" + host, which no real node can have. This also works with older releases: they know nothing of former hosts,
-// but they see a node that uses the host, and so keep the certificate.
+// After the base URL moves to a new host, the former host still needs its certificate, because short links with that
+// host may have been printed. The cluster stores one row of ACME settings for each node, and keeps the certificates of
+// the hosts in these rows. So the former host gets a row of its own, under the id "~" + host, which no real node can
+// have. Older releases know nothing of former hosts, but they take the row for a node's, and keep the certificate too.
 //
-// The fake row must not change which CA an older release uses. Such a release counts one vote for the CA of each row,
-// in the order of the ids. In a tie, the CA that reached the count first wins. So the fake row has "~" + host as its
-// CA (Directory) too. That CA gets just one vote, and because "~" sorts last, it loses a tie with a real node's CA.
+// The fake row must not change which CA an older release uses. Such a release goes through the rows in the order of
+// their ids, and picks the CA that most rows name; in a tie, the CA that reached the count first wins. So the fake row
+// names "~" + host as its CA (the field Directory). No other row names that CA, and because "~" sorts last, it loses a
+// tie with a real node's CA.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {

@@ -89,8 +89,9 @@ func (m *Manager) ownOrIssued(name string, own *tls.Certificate) *tls.Certificat
 	return Choose(name, own, issued)
 }
 
-// Choose picks the certificate for a TLS handshake in which the client asks for the host name name. It returns
-// the first candidate that covers the name and is valid now, or else the first candidate that is not nil.
+// Choose picks the certificate for a TLS handshake. name is the host name that the client asked for (SNI). Choose
+// returns the first candidate that covers that host name and is valid now. If there is none, it returns the first
+// candidate that is not nil.
 //
 // If name is "", the client dialed an IP address, and NAT may hide which address that was. Choose then accepts
 // any valid certificate, but prefers a certificate that lists IP addresses.

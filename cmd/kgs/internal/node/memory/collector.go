@@ -10,14 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
-// These constants tune the garbage collector. Frequent collections slow down requests: with GOGC=200, a leader
-// creates a quarter fewer links in batches. So a small heap runs with GOGC=800, and may grow to nine times its live
-// data.
+// These constants tune the garbage collector. Frequent collections slow down requests: for example, with GOGC=200, a
+// leader's throughput for batches of links drops by a quarter. So a small heap runs with GOGC=800, and may grow to nine
+// times its live data.
 //
-// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So as the heap grows, the node
-// lowers GOGC, to keep the garbage between two collections within 256 MiB (the constant room). GOGC never falls below
-// 25, which allows garbage of a quarter of the live data. So with more than 1 GiB of live data, the garbage exceeds
-// 256 MiB.
+// For a large heap, which consists mostly of caches, GOGC=800 would waste memory. So the node lowers GOGC as the heap
+// grows, and aims at no more than 256 MiB of garbage between two collections. But GOGC never falls below 25. So once
+// the live data exceeds 1 GiB, the garbage may reach a quarter of the live data.
 const (
 	maxPercent = 800
 	minPercent = 25

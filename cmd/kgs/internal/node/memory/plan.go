@@ -17,20 +17,21 @@ type Plan struct {
 	Links  int // the link cache
 }
 
-// Divide splits a node's memory budget between two caches: the link cache, which makes redirects fast, and the
-// store's block cache, which is needed to store their visits. If blocks is 0, Divide chooses both sizes.
+// Divide splits a node's memory budget between two caches. The link cache makes redirects fast. The store's block cache
+// is needed to record the visits of links. The parameter "blocks" is the size of the block cache, or 0 to let Divide
+// choose it.
 //
-// It first sets MinBudget (128 MiB) aside for everything but the caches. The caches get three quarters of the
-// remainder, and the last quarter is room for garbage. Normally the two caches get equal shares. If that leaves the
-// block cache below usualBlocks (64 MiB), the block cache grows toward that size, up to two thirds of the two caches'
-// total. For example, in MiB:
+// Divide first sets MinBudget (128 MiB) aside for everything but the caches. The caches get three quarters of the
+// remainder, and the last quarter is room for garbage. Normally each cache gets half of the caches' memory. If that
+// half is less than usualBlocks (64 MiB), the block cache gets 64 MiB or two thirds, whichever is less. For example, in
+// MiB:
 //
 //	budget  block cache  link cache
 //	3,072   1,104        1,104
 //	768     240          240
 //	192     32           16
 //
-// If blocks is not 0, the block cache gets that size. The plan's Total may then exceed the budget.
+// If the caller chooses the size of the block cache, the plan's Total may exceed the budget.
 func Divide(budget, blocks int) Plan {
 	caches := max((budget-MinBudget)*3/4, minCaches)
 	if blocks == 0 {

@@ -15,9 +15,9 @@ import (
 // ineffectiveSettings returns warnings about settings that have no effect without another setting, such as
 // --backup-keep without --backup-dir.
 //
-// These warnings appear only in the log and in 'kgs config print'. In the cluster's status, they would make 'kgs
-// status --check' fail. A node with such settings passes that check with earlier releases, and must still pass it
-// after an upgrade.
+// These warnings appear only in the log and in 'kgs config print', and not in the cluster's status. A warning in the
+// status makes 'kgs status --check' fail. Earlier releases pass that check with such settings, so the check would start
+// to fail after an upgrade.
 func (f *nodeFlags) ineffectiveSettings(flags *pflag.FlagSet, from settings.Sources) (warnings []string) {
 	backupDir, isBucket := f.backups.Dir()
 	hasGroupRule := slices.ContainsFunc(f.signIn.Roles, func(rule string) bool { return strings.HasPrefix(strings.TrimSpace(rule), "group:") })

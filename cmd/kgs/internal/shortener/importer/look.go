@@ -35,11 +35,11 @@ type firstLook struct {
 // look reads a whole file, to preview the import. It fails if the file cannot be imported with these options.
 //
 // A file from another shortener may contain short codes, such as "abc" in bit.ly/abc. By default, the import drops
-// these codes, and gives the links new keys. Before that happens, the command should offer to keep the codes, and
-// look requests this by setting offersCodes in its result. There is no offer if the user has already chosen, or
-// cannot be asked.
+// these codes, and gives the links new keys. For such a file, look sets offersCodes in its result, and the command then
+// asks the user whether to keep the codes. look does not set the field if the user has already chosen, or cannot be
+// asked.
 //
-// The offer has to come before the import, because the choice cannot be corrected later: a second import that keeps
+// The question must come before the import, because the choice cannot be corrected later: a second import that keeps
 // the codes would duplicate the links and their visits.
 func look(ctx context.Context, in *io.SectionReader, o options) (*firstLook, error) {
 	mayAsk := o.mayAsk()

@@ -76,20 +76,17 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	return rowResult{err: taken.Err}
 }
 
-// hasShrunkLimit reports whether an earlier import lowered the visit limit of link on purpose. If so, the higher
-// limit in the file's row (want) must not overwrite the link's limit.
+// hasShrunkLimit reports whether an earlier import lowered the link's visit limit on purpose. If so, the current import
+// must not raise the limit to the value in the file's row (want).
 //
-// hasShrunkLimit has to tell two cases apart. In both, the link's limit equals the row's limit minus the row's
-// visits:
+// An import that does not keep visit counts subtracts the used visits from the limit instead. For example, a row with a
+// limit of 10 and 9 visits becomes a link with a limit of 1. Raising that limit to 10 would allow 9 visits too many.
 //
-//   - An earlier import did not keep visit counts, and subtracted the used visits from the limit instead. For
-//     example, a row with a limit of 10 and 9 visits became a link with a limit of 1. Setting the limit to 10 now
-//     would allow 9 visits too many, so the result is true.
-//   - The user wants a higher limit. For example, the user exported a link with a limit of 10 and 3 visits, and
-//     changed the 10 to 13. The result is false.
+// But a user who wants a higher limit can produce the same pattern, in which the link's limit is the row's limit minus
+// the row's visits. For example, the user exports a link with a limit of 10 and 3 visits, and changes the 10 to 13.
 //
-// hasShrunkLimit decides by comparing the visit count and creation time of the link with the row's. If these do not
-// settle the question, it returns an error.
+// To tell the two cases apart, hasShrunkLimit compares the link's visit count and creation time with the row's. If
+// these do not settle the question, it returns an error.
 func hasShrunkLimit(link client.Link, want client.NewLink) (bool, error) {
 	used, created := want.History.Visits, want.History.CreatedAt
 	if want.History.Restore || used == 0 || used >= want.MaxVisits || link.MaxVisits != want.MaxVisits-used {
@@ -145,10 +142,9 @@ func (im *importer) refuseNew(ctx context.Context, b *batch, indexes []int) (res
 // hasOtherPassword reports whether an imported row (want) may have a different password than the existing,
 // password-protected link.
 //
-// If the row has a password hash, the importer cannot compare hashes itself, because only the nodes know the stored
-// hash. Instead, it uses a dry run of creating a link, which reports whether an identical link exists.
-// hasOtherPassword copies the existing link, puts the row's hash into the copy, and sends the copy as a dry run. If
-// the node finds no identical link, the hashes differ.
+// If the row has a password hash, only a node can compare it, because only the nodes know the stored hash. So
+// hasOtherPassword copies the existing link, puts the row's hash into the copy, and asks a node to create the copy in a
+// dry run. The answer says whether an identical link exists. If none does, the hashes differ.
 //
 // If the row has a plain password, no comparison is possible. The result is then true if the import was told to
 // overwrite existing links.

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// These lists name the flags that a user may give more than once. Repeating any other flag is an error, unless
-// the flag's value is a Collector.
+// These lists name the flags that a user may give more than once, by type and by name. A flag whose value is a
+// Collector may be repeated too. Repeating any other flag is an error.
 //
-// The reason is that pflag silently keeps only the last value. That is useful for a flag such as --format, whose
-// value a script may override. But 'codes revoke --take A --take B' would revoke only B, and leave A valid.
+// If a flag is repeated, pflag silently keeps only the last value. That is useful for a flag such as --format, which a
+// script may override. But without the error, 'codes revoke --take A --take B' would revoke only B, and leave A valid.
 var (
 	// Counts and switches choose nothing, and lists keep all their values. A uint64 may be a floor or a version.
 	repeatableTypes = []string{"bool", "boolfunc", "int", "uint", "float64", "duration", "stringSlice", "stringArray"}

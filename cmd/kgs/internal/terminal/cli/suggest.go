@@ -50,9 +50,12 @@ func unknownCommandError(group *cobra.Command, name string) error {
 	return UsageError(topic, "no command %q: did you mean %s?", name, strings.Join(paths, " or "))
 }
 
-// similarCommands returns the commands to suggest if the user typed name, which is not a subcommand of group. It
-// tries three searches, and returns the first result: commands that list the typed words in SuggestFor, commands
-// with that name or a synonym, and commands with a similar spelling.
+// similarCommands returns the commands to suggest after the user typed an unknown subcommand (name) of the command
+// group. It returns the result of the first of these searches that finds anything:
+//
+//  1. Commands whose SuggestFor field lists the typed words.
+//  2. Commands with the same name at any depth below group, and subcommands of group whose name is a synonym.
+//  3. Subcommands of group with a similar spelling.
 //
 // Spelling comes last, because short names all look alike: "take" is only two letters away from "tags".
 func similarCommands(group *cobra.Command, name string) []*cobra.Command {

@@ -53,13 +53,13 @@ func (m Misspelling) String() string {
 	return fmt.Sprintf("%s is not a setting: did you mean %s?", m.Name, EnvName(m.Like.Name))
 }
 
-// LosesSetting reports whether a misspelled environment variable has probably cost the user a setting, as with
-// KGS_BACKUPDIR for KGS_BACKUP_DIR. All of these must hold:
+// LosesSetting reports whether the user probably meant to change a setting, but misspelled its environment variable, as
+// with KGS_BACKUPDIR for KGS_BACKUP_DIR. All of these must hold:
 //
-//   - The variable's name is almost certainly a typo, and not a name that a script uses for its own purposes, such as
-//     KGS_BIN or KGS_BACKUP. So the setting's name must be longer than "KGS_GEOIP", and the variable's name may be at
-//     most two characters shorter than the setting's.
-//   - The variable's value differs from the setting's default.
+//   - The variable's name is almost certainly a typo. Scripts use short names such as KGS_BIN or KGS_BACKUP for their
+//     own purposes. So the correct name must have more than nine characters, and the misspelled name may be at most two
+//     characters shorter.
+//   - The variable's value is neither empty nor the setting's default.
 //   - The setting still has its default value.
 func (m Misspelling) LosesSetting() bool {
 	const shortName = len("KGS_GEOIP")
