@@ -80,9 +80,11 @@ func (r *runningCall) hasNoRoundLeft() bool {
 	return countsRounds && r.attempts >= maxRounds*len(r.errs)
 }
 
-// awaitsLeader reports whether the next attempt should let a node wait for a leader, instead of asking the node to
-// refuse at once. That is the case once the call has made balancerTries attempts and has tried each address. Another
-// quick refusal would only cost a connection, because the other nodes probably have no leader either.
+// awaitsLeader reports whether the call's next attempt may wait at a node that has no leader. The first attempts ask
+// such a node to refuse at once, so that the call can look for a node that has a leader.
+//
+// Once the call has tried every address, and has made at least four attempts (balancerTries), probably no node has a
+// leader. Further refusals would then only cost connections, so it is better to wait.
 func (c *Client) awaitsLeader(attempts int) bool {
 	return attempts >= max(balancerTries, len(c.nodes))
 }

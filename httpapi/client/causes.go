@@ -79,8 +79,8 @@ func rank(err error) int {
 	return 1
 }
 
-// listCauses describes why a call failed at each address, as in "a, b: CAUSE; c: OTHER CAUSE". Addresses with the same
-// cause are listed together. errs must be addressErrors, sorted by rank.
+// listCauses describes why a call failed at each address, as in "a, b: CAUSE; c: OTHER CAUSE", where a, b and c are
+// addresses. errs must be addressErrors, with the most informative first (see rank).
 //
 // If the first cause is an error response from a node, the text begins with that response instead of an address:
 //   - "RESPONSE (a, b)" if all addresses gave that response;

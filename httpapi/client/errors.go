@@ -87,10 +87,10 @@ func (e *Error) Retryable() bool {
 
 // isRateLimited reports whether the client has sent too many requests to this node.
 //
-// The error too_many_records has the status 429 too, but does not count, because it is not the client's fault. The
-// error means that a write that this node sent to the leader is stuck. Until that write is answered or times out, the
-// cluster has to retain the results of all later writes from the node. At 200,000 results, the cluster refuses further
-// writes from that node. Other nodes are not affected.
+// The error too_many_records also has the status 429, but is not the client's fault. It means that a write that the
+// node sent to the leader is stuck. Until that write is answered or times out, the cluster must retain the results of
+// all later writes from the node. At 200,000 results, the cluster refuses further writes from that node. Other nodes
+// are not affected.
 func (e *Error) isRateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords
 }

@@ -46,13 +46,12 @@ func (t *attempt) avoidNode(err error) {
 		t.avoidIP()
 	}
 
-	// The node may have answered that it cannot serve requests. The client's other connections to this address may lead
-	// to the same node, so the client replaces them, but only if both of these hold:
-	//   - The server closed this connection after the refusal, as a node does. If the connection stays open, the server
-	//     is a proxy, which chooses a node for each request anyway. (An HTTP/2 connection needs no help: net/http
-	//     replaces it.)
-	//   - This connection had been used before. A refusal on a new connection says nothing about the older
-	//     connections, which have worked.
+	// If the node refused the request because it is stopping or has no leader, the client's other connections to this
+	// address may lead to the same node. So the client replaces those connections, if both of these hold:
+	//   - The server closed this connection after the refusal, as a node does. A server that keeps it open is a proxy,
+	//     which chooses a node for each request anyway. (With HTTP/2, net/http replaces the connection itself.)
+	//   - This connection had been used before. A refusal on a new connection says nothing about the older connections,
+	//     which have worked.
 	othersLeadThere := cannotServe(err) && t.closed && conn.Reused
 	if mayBeDead || othersLeadThere || errors.Is(err, errStale) {
 		t.node.reconnect(t.http)

@@ -76,9 +76,11 @@ type call struct {
 	accept func(*answer) error
 }
 
-// idempotentCall returns a call for a change that is safe to repeat as long as the attempts do not overlap, such as a
-// change of membership. The call therefore goes to one node at a time. The node needs no idempotency key for such a
-// change. The call gets one anyway, because that makes the Client retry the call.
+// idempotentCall returns a call for a change that can safely be repeated, such as a change of membership. The attempts
+// must not overlap, so the call goes to one node at a time.
+//
+// The node needs no idempotency key for such a change. The call has one only so that the Client treats the call as safe
+// to retry; see repeatable.
 func idempotentCall(method, path string) *call {
 	return &call{method: method, path: path, idempotencyKey: keyOrNew(""), alone: true}
 }

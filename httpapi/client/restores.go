@@ -83,9 +83,12 @@ func (o options) report(job RestoreJob) {
 	}
 }
 
-// StartRestore is like [Client.Restore], but returns as soon as a node has received the backup, with a job that tracks
-// the rest of the work. In two cases the returned job is already done and has no ID: if a restore with the same
-// idempotency key has succeeded before, or if some nodes run a release without restore jobs.
+// StartRestore is like [Client.Restore], but returns as soon as a node has received the backup. Pass the ID of the
+// returned job to [Client.WaitRestore] to wait for the rest of the work.
+//
+// In two cases the restore is already done when StartRestore returns, and the job has no ID:
+//   - A restore with the same idempotency key succeeded earlier.
+//   - Some nodes run an older release, which cannot run a restore as a job.
 func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (job RestoreJob, err error) {
 	o := optionsOf(opts)
 	if floor > 0 {

@@ -121,12 +121,12 @@ func WithFloor(keyspace string, position uint64) Option {
 	return func(o *options) { o.floors = append(o.floors, fmt.Sprintf("%s=%d", keyspace, position)) }
 }
 
-// WithAutoFloor tells a restore that the cluster has lost writes, so it may have issued keys that it no longer knows
-// about. The option matters only if you restore the cluster's own backup, and an ordinary restore does not need it.
-// For the backup of another cluster, kgs always assumes lost writes.
+// WithAutoFloor is for restoring a cluster's own backup after the cluster has lost writes. Such a cluster may have
+// forgotten keys that it issued. To avoid issuing those keys again, the restore skips ("burns") a wide margin of keys
+// in every key space, and suspends the small key spaces; see KeyspaceChanges.Resume.
 //
-// To avoid issuing such keys again, the restore skips ("burns") a wide margin of keys in every key space, and suspends
-// the small key spaces; see KeyspaceChanges.Resume.
+// You do not need the option if no writes were lost. Nor do you need it for the backup of another cluster, because kgs
+// then always assumes lost writes.
 func WithAutoFloor() Option {
 	return func(o *options) { o.floors = append(o.floors, "auto") }
 }

@@ -13,9 +13,9 @@ import (
 // trustsNoAddress reports whether the call should give up because the TLS certificate of every address has failed
 // verification.
 //
-// If the client has only one address, that may be a load balancer, whose other nodes may have valid certificates. So
-// the call first makes balancerTries attempts. If the address has ever answered, the call keeps trying until its
-// deadline.
+// A client with only one address does not give up at once. The address may be a load balancer, and another node behind
+// it may have a valid certificate. So if the address has ever answered, the call keeps trying until its deadline. If
+// not, the call gives up after four attempts (balancerTries).
 func (r *runningCall) trustsNoAddress() bool {
 	mayFindOtherNode := len(r.errs) == 1 && (r.attempts < balancerTries || r.client.answeredAt.Load() != nil)
 	return !mayFindOtherNode && r.all(isUnverified)

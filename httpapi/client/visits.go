@@ -120,9 +120,11 @@ func (r VisitReport) CountriesCSV() []byte {
 
 const unknownVisitsPath = "/v1/visits/unknown"
 
-// Visits returns a report of the visits to all links that currently have the tag, or to all links if tag is "". It
-// covers the client's domain. After a restore or an upgrade, the call may fail with CodeIndexBuilding until a large
-// cluster has built its index.
+// Visits returns a report of the visits to the links in the client's domain (see [Client.InDomain]). If tag is not "",
+// the report covers only the links that currently have that tag.
+//
+// The report needs an index, which the cluster may first have to build after a restore or an upgrade. If there are many
+// links, that takes a while, and the call may meanwhile fail with CodeIndexBuilding.
 func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (VisitReport, error) {
 	return read[VisitReport](ctx, c, "/v1/visits", q.valuesFor(tag), opts)
 }

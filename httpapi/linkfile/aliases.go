@@ -16,8 +16,8 @@ import (
 // Aliases detects rows of a file that ask for the same alias. The alias goes to the first such row that is not refused.
 // Aliases that differ only in case count as different, because only the cluster knows which key spaces ignore case.
 //
-// The zero value is ready to use, and has no limit on the rows that it remembers. An Aliases is safe for concurrent
-// use.
+// The zero value is ready to use. It remembers every alias, so set Window to bound its memory. An Aliases is safe for
+// concurrent use.
 type Aliases struct {
 	// Window, unless it is 0, bounds the memory: a claim may be forgotten after this many others.
 	Window int

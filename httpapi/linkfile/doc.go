@@ -33,7 +33,7 @@
 //
 //	product     target                       short code
 //	kgs         url                          key, alias
-//	Bitly       Destination URL, Long URL    Link, and each Custom Link, which replaces a link on bit.ly
+//	Bitly       Destination URL, Long URL    Link, Custom Link
 //	Dub         Destination URL, url         Short link, key
 //	Kutt        target                       address
 //	Polr        long_url                     short_url
@@ -43,6 +43,9 @@
 //	tiny.cc     Long Url                     Short Url
 //	TinyURL     Long URL, url                Alias
 //	YOURLS      url                          keyword, which is required too
+//
+// If short codes are kept (Options.KeepCodes), a Bitly row gets one link for each of its Custom Links. These links
+// replace the link whose short code Bitly generated on bit.ly.
 //
 // The package also reads these kinds of files:
 //
@@ -135,10 +138,10 @@
 //
 //   - In a table, spaces around a password are removed.
 //   - In a column of passwords, the values true, no, 0 and NULL are not passwords. They only say whether the link has a
-//     password. But in a JSON object that has only kgs's own members, a word such as no is the password itself.
-//   - A row's password is ignored if its column has_password is empty or false. The exceptions are a file with a column
-//     password_hash, and a JSON object that has only kgs's own members. Either may be an export of kgs, to which
-//     somebody has added passwords without updating has_password.
+//     password. But if a JSON object uses only the member names of kgs's own format, a word such as no is the password.
+//   - A row's password is ignored if its column has_password is empty or false. But somebody may have added passwords
+//     to an export of kgs without updating has_password. So the password does count if the file has a column
+//     password_hash, or if a JSON object uses only the member names of kgs's own format.
 //   - A cell of redirect rules that is not JSON is ignored, with a note.
 //
 // # Repeated rows

@@ -15,11 +15,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
-// document reads the rows of an import from a sequence of JSON documents. A row is an object with a URL, at any depth,
-// or a URL in a plain list.
+// document finds the rows to import in a file of one or more JSON documents. A row is either an object with a URL, at
+// any depth, or a URL in a top-level array of strings.
 //
-// The reader examines each object as a whole. If the object is a row, everything nested in the object belongs to that
-// row. Otherwise the reader looks for rows inside the object, and reads the object's lists one element at a time.
+// If an object is a row, everything nested in the object belongs to that row. If it is not, the reader looks for rows
+// inside the object, and reads the object's arrays one element at a time.
 type document struct {
 	*objects
 	in      *rowfile.JSON

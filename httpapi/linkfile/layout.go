@@ -219,8 +219,8 @@ func (t *layout) splitAll(rows [][]byte) (all [][]string) {
 	return all
 }
 
-// isNarrow helps to tell a table's title from its header. It reports whether the supposed header names only one column,
-// although some rows have cells to the right of that column. Such a line is probably a title, like "My links" above
+// isNarrow reports whether the line that was taken for the table's header is too narrow for the rows: it names only one
+// column, but some rows have cells to the right of that column. Such a line is probably a title, like "My links" above
 // rows with a URL and an alias. Cells to the left of the named column do not count, because they may be row numbers.
 func (t *layout) isNarrow(rows [][]byte) bool {
 	isNamed := func(name string) bool { return strings.Trim(name, spaces) != "" }

@@ -36,13 +36,12 @@ type Options struct {
 	KeepDomains bool   // use the domains of other products
 	Domain      string // of rows that have none
 
-	// DomainAt returns the name of the domain that the cluster serves at a host. That may be client.DefaultDomain, or
-	// "" if the cluster does not know the host.
+	// DomainAt looks up a host, such as b.example, among the cluster's domains. It returns the domain's name, which may
+	// be client.DefaultDomain, or "" if the cluster does not serve the host.
 	//
-	// DomainAt must be set if the import may change existing links. The reader uses it to refuse a row that would
-	// change the wrong link. For example, a row has the short URL https://b.example/sale, but the import applies to
-	// the default domain. The row would then change the link "sale" of the default domain, instead of the link at
-	// b.example.
+	// DomainAt must be set if the import may change existing links, so that the reader can refuse a row that would
+	// change the wrong link. For example, a row has the short URL https://b.example/sale, but the import applies to the
+	// default domain. The row would change "sale" in the default domain, instead of "sale" at b.example.
 	DomainAt func(host string) string
 
 	// Restore says that the file is an export of this cluster's own links, which are to be restored. KeepCodes and
@@ -212,8 +211,8 @@ var errNoCodes = advise(errors.New("no column is known to have short codes"),
 // whose name kgs does not know. The import would then give the links new keys, and their old short URLs would not work.
 // Call CheckCodes before you create a link.
 //
-// CheckCodes looks at the rows that were read so far. It fails if these rows have no known column of short codes, but
-// do have another column that could hold the codes. A known column that is empty causes no error, because a script that
+// CheckCodes looks only at the rows that were read so far. It fails if they have no known column of short codes, but do
+// have another column that could hold the codes. It does not fail if a known column exists but is empty: a script that
 // writes the file every day may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m

@@ -122,14 +122,15 @@ func (d *draft) tellsDomain() bool {
 	return d.tells(fieldDomain, fieldDomain) && !d.hasForeignDefault()
 }
 
-// hasForeignDefault reports whether a row of another shortener's export was in that shortener's default domain. A
-// restore cannot tell which of this cluster's domains such a link belongs to. Outside a restore, the result is false.
+// hasForeignDefault reports whether the row comes from another shortener's export, and its link was in that shortener's
+// default domain. A restore must not assume that this is the default domain of this cluster, so it treats the link's
+// domain as unknown. Outside a restore, the result is false.
 //
 // The result is true in two cases:
-//   - The row's domain is the host that all customers of the shortener share, such as bit.ly, and this cluster does
-//     not serve that host.
-//   - The row names no domain, but this cluster serves the host of the row's short URL as a domain other than the
-//     default.
+//   - The row's domain is the host that all customers of the shortener share, such as bit.ly, and this cluster does not
+//     serve that host.
+//   - The row names no domain, which means the shortener's default. But in this cluster, the host of the row's short
+//     URL is a domain other than the default.
 func (d *draft) hasForeignDefault() bool {
 	if !d.m.Restore || d.c.product == generic {
 		return false

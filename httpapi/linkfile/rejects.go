@@ -46,12 +46,12 @@ func (r *Rejects) Extension() string {
 	return ".csv"
 }
 
-// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas: =1+1 becomes '=1+1. Set
-// marked if the row's cells may have been escaped before. inertRow then does not add a second apostrophe to a cell that
-// starts with one.
+// inertRow escapes the cells of a rejected row that a spreadsheet would evaluate as formulas: =1+1 becomes '=1+1.
+// People open the file of rejected rows in a spreadsheet to correct it. So a cell needs escaping even if it was
+// harmless text in the original list or workbook.
 //
-// The escaping is needed even if the cell was harmless text in the original list or workbook, because people open the
-// file of rejected rows in a spreadsheet to correct it.
+// The parameter "marked" says that the cells may have been escaped already. A cell that starts with an apostrophe then
+// gets no second one.
 func inertRow(record []byte, comma byte, marked bool) []byte {
 	var row []byte
 	for len(record) > 0 {

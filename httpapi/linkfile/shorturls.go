@@ -338,10 +338,11 @@ func (d *draft) isOwnCode(value string) bool {
 		})
 }
 
-// split returns the host and the short code of a short URL, which may lack its scheme or its host. A single word
-// without a slash is a code, even if it has dots, unless it equals the row's domain. For "team/faq", split returns the
-// host "team", although the whole text may be the code. The caller decides that later, from the other rows; see the
-// type prefix.
+// split returns the host and the short code of a short URL. The URL may lack its scheme or its host:
+//   - "a.example/faq" has the host "a.example" and the code "faq".
+//   - A text without a slash, such as "faq" or "v1.2", is a code. But if it equals the row's domain, it is a host.
+//   - "team/faq" is split into the host "team" and the code "faq", although the whole text may be the code. The caller
+//     decides that later, from the other rows; see the type prefix.
 func (s *codes) split(short string) (host, code string) {
 	_, rest, hasScheme := strings.Cut(short, "://")
 	if !hasScheme {

@@ -86,10 +86,10 @@ func (h *Header) rank() rank {
 	return r
 }
 
-// FindHeader finds the table's header among the lines above the first data row, or returns nil if there is none. It
-// chooses the line with the most column names that the vocabulary v knows. Failing that, it chooses the first line
-// that is as wide as the table. Such a line may contain no known name, and the caller must then decide whether the
-// line really names columns, or is just a title above a plain list.
+// FindHeader returns the table's header, or nil if there is none. Among the lines above the first data row, it chooses
+// the line with the most known column names, which are the names in v. Failing that, it chooses the first line that is
+// as wide as the table. If that line has no known name, the caller must decide whether it is really a header, or just a
+// title above a plain list.
 //
 // The lines above the header are not read as rows. So if one of them could be data, FindHeader returns an error
 // rather than lose that line.
@@ -233,12 +233,13 @@ func (p *Preview) filledColumns(v Vocabulary) map[byte]map[int]bool {
 	return filled
 }
 
-// widthOf returns how many cells of a row are filled. It counts only the given columns, or all columns if columns
-// is empty. There are two special cases:
+// widthOf returns the width of a row, which is the number of its filled cells. If the set "columns" is not empty, only
+// cells in those columns count. There are two special cases:
 //
-//   - A label before a value does not count. The row "Website:", "example.com" has width 1.
-//   - If several cells are filled, an empty first cell counts too, because a column of row numbers often has no
-//     name in the header. The row "", "url", "title" has width 3.
+//   - A cell that ends with a colon and is followed by a value is a label, and does not count. The row "Website:",
+//     "example.com" has width 1.
+//   - If several cells are filled, an empty first cell counts too, because a column of row numbers often has no name in
+//     the header. The row "", "url", "title" has width 3.
 func widthOf(cells []string, columns map[int]bool) (width int) {
 	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
 	beforeValue := false

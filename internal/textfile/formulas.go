@@ -50,11 +50,11 @@ func FromInertSemicolons(cell string) string {
 }
 
 // urlEscape keeps a spreadsheet from reading part of a URL as a formula. Some spreadsheets start a new cell at a
-// semicolon, and would evaluate the "=1" in "/a;=1". So kgs replaces that semicolon with urlEscape, and exports
-// "/a; '=1".
+// semicolon, and would evaluate the "=1" in "/a;=1". So an export replaces that semicolon with urlEscape, which gives
+// "/a; '=1", and an import changes it back.
 //
-// The escape contains a space, which no valid URL does. So an import never mistakes a part of a real URL for the
-// escape, and releases that do not know the escape refuse the row.
+// The escape contains a space, and no valid URL does. So an import cannot mistake part of a real URL for the escape.
+// And a release that does not know the escape refuses the row, instead of importing a wrong URL.
 const urlEscape = "; '"
 
 var formulaInURL = lazy.Regexp(`;("*[-=+@＝＋－＠])`)

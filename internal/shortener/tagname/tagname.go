@@ -1,8 +1,7 @@
 // Package tagname normalizes tags, so that two tags that look alike are also stored alike.
 //
-// The HTTP layer normalizes a tag before the tag enters the raft log. For example, "sale " becomes "sale". The
-// state machine stores tags unchanged, because Go releases have different Unicode tables, and nodes could
-// normalize differently.
+// For example, "sale " becomes "sale". The HTTP layer does this before the tag enters the raft log. The state machine
+// must not do it: nodes built with different Go releases have different Unicode tables, and could store different tags.
 //
 // Links from older releases may have tags that were never normalized. A filter must therefore match a tag both as
 // it was typed and in its normalized form.

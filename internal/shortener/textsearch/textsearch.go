@@ -2,8 +2,8 @@
 // bytes. It decodes percent escapes and Punycode, and ignores case, accents, the width of characters, and
 // invisible characters.
 //
-// Its results depend on the Unicode tables of the Go release, so the state machine must not use
-// it to apply a command.
+// The state machine must not use this package to apply a command. The results depend on the Unicode tables of the Go
+// release, so nodes built with different releases could disagree.
 package textsearch
 
 import (
