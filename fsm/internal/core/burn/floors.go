@@ -279,7 +279,7 @@ func (f Floors) Limit(row *pb.Keyspace, rows []*pb.Keyspace, excluded Excluded, 
 	// alias that kgs has not reached yet. If the tier has more free keys above the high-water mark than the margin,
 	// the raised limit still lies within the tier.
 	//
-	// With OwnMargin, the cluster has lost no record of issued keys, so the limit need not be raised.
+	// With OwnMargin, the cluster has lost no record of issued keys, so the limit need not allow for aliases.
 	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		limit += spacerow.ClaimedAhead(row)
 	}

@@ -130,9 +130,9 @@ func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 // AdoptedMargin returns how many extra keys a restore or a recovery discards, in case they were issued
 // without this cluster's knowledge: by another cluster, or in log entries that were lost.
 //
-// The margin is 10 million keys, but at most a hundredth of the tier (all keys of one length). Set mayGrow if a key
-// space that runs out of keys may continue with longer ones. The margin is then [GrowingMargin], which can take up
-// to a tenth of the tier.
+// The margin is 10 million keys, but at most a hundredth of the tier (all keys of one length). Set mayGrow if the
+// restore or recovery is allowed to grow key spaces to longer keys. The margin is then [GrowingMargin], which can
+// take up to a tenth of the tier, even in a key space whose own growth is turned off.
 func AdoptedMargin(mayGrow bool) Margin {
 	if mayGrow {
 		return GrowingMargin()
@@ -255,9 +255,10 @@ func BeginAt(row *pb.Keyspace, limit uint64) {
 // exist here yet, so row.NextBurned records how many keys to burn in it later. SpillOver updates that count in two
 // steps:
 //
-//   - It normally adds the margin. For example, a margin of 100,000 keys raises a count of 0 to 100,000.
+//   - It normally adds the margin of the next tier. For example, if that tier has 10 million keys and the margin
+//     is a tenth, a count of 0 rises to 1 million.
 //   - If the part of limit that exceeds the last tier is larger still, that part becomes the count. For example, if
-//     the last tier has 1 million keys and limit is 3.5 million, the count rises from 100,000 to 2.5 million.
+//     the last tier has 1 million keys and limit is 3.5 million, the count rises from 1 million to 2.5 million.
 func SpillOver(row *pb.Keyspace, limit uint64, margin Margin) {
 	size := spacerow.Space(row).Size()
 	if limit < size {

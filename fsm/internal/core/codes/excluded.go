@@ -17,8 +17,8 @@ import (
 // used:
 //
 //   - The cluster is not yet upgraded to cmdset.SparedCodes. The exclusion then treats codes like any other key.
-//   - op.InUse is set: the admin is not banning the keys, but telling kgs which keys are in use. All issued codes
-//     then stay valid anyway.
+//   - op.InUse is set: the keys to exclude are the admin's list of the keys that are already in use. All issued
+//     codes then stay valid anyway.
 func (t *Table) Unrevoked(op *pb.ExcludeKeys) map[uint32]bool {
 	tiers, refused := t.keys.CodeTiers(op.Keyspace)
 	if refused != nil || !t.tx.Uses(cmdset.SparedCodes) || op.InUse {

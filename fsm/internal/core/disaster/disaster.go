@@ -111,7 +111,7 @@ func ID(tx *txn.Txn) uint64 { return max(uint64(tx.Time)<<20^tx.Index, 1) }
 // could give back Bob's keys.
 //
 // The number of ids to skip is pseudorandom, and depends on the time of the current log entry. A fixed number would
-// fail if the same state is restored twice: both restores would skip to the same lease id.
+// fail if the lost writes began with a restore too: both restores would skip to the same lease id.
 func SkippedLeases(tx *txn.Txn) uint64 {
 	return ID(tx) * 0x9e3779b97f4a7c15 >> 33 // Fibonacci hashing to 31 bits
 }

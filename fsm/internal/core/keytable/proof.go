@@ -27,9 +27,9 @@ type Proof struct {
 // owner is the name of the client that presents the receipt. Most receipts are valid for any client, but one from
 // [receipts.Receipt.SealFor] is valid only for the client that it was signed for.
 //
-// The Proof signs its short receipts (see [Proof.For]) with the same secret as the original, so they permit no more
-// than the original does. For example, a receipt under an earlier secret lets a client create links, but not give
-// keys back.
+// The Proof signs its short receipts (see [Proof.For]) with the secret that verified the original, so they permit no
+// more than the original does. For example, a receipt under an earlier secret lets a client create links, but not
+// give keys back.
 func (s *Spaces) OpenProof(owner string, current []byte, earlier []*pb.EarlierSecret, signed []byte) *Proof {
 	receipt, secret := receipts.OpenWithAny(owner, current, earlier, signed)
 	if secret == nil {

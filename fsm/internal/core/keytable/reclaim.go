@@ -72,9 +72,9 @@ func (t *Tables) bindSpent(op *pb.CreateLink, key string) *pb.Result {
 // holderAt returns the record that says what the key numbered pos is used for, or nil if there is none. That is
 // normally the key's row in the table used_keys.
 //
-// The exception is a key that was leased in a backup. Restoring the backup marks the key as burned in used_keys,
-// although a client may still hold the key and create a link under it. So the restore may save the lease's row in
-// the table held_keys. From cmdset.GuardedHeldKeys on, holderAt prefers that row.
+// The exception is a key that was leased when the cluster restored a backup. The restore marks the key as burned in
+// used_keys, although a client may still hold the key and create a link under it. So the restore may save the lease's
+// row in the table held_keys. From cmdset.GuardedHeldKeys on, holderAt prefers that row.
 func (tr *tier) holderAt(pos uint64) *pb.Used {
 	row := tr.usedAt(pos)
 	if row.GetPurpose() != schema.PurposeBurned || !tr.tx.Uses(cmdset.GuardedHeldKeys) {
