@@ -68,11 +68,11 @@ func (l *Leader) prepareTakenKey(p *prepared, i int) {
 	// Look for proof that the key was never issued: it still waits in the leader's buffer (held), or it is a
 	// word that kgs never issues (blocked).
 	//
-	// Holds misses keys that the leader has reserved, but that have not reached the buffer yet. No client can have
-	// received those either, so the state machine must refuse them. For that, the command carries bufferedTo, the
-	// log index up to which reserved keys have reached the buffer. For example, log entries 50 and 60 reserved
-	// keys, but only the keys of entry 50 have arrived. Then bufferedTo is 50, and the state machine refuses any
-	// key of entry 60.
+	// Holds misses keys that the leader has just reserved, if the buffer has not been told of them yet. No client
+	// can have received those either, so the state machine must refuse them. For that, the command carries
+	// bufferedTo, the log index of the last reservation that the buffer knows of. For example, log entries 50 and
+	// 60 reserved keys for the buffer, which knows only of entry 50. Then bufferedTo is 50, and the state machine
+	// refuses any key of entry 60.
 	held, blocked, bufferedTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 	if err != nil {
 		p.refuse(i, propose.Answer{Err: err})

@@ -14,8 +14,8 @@ import (
 // commit index, 42, and sends it in append B. That index was read after 12:00. So once the follower has applied
 // entry 42, it knows that it has everything that was committed by 12:00.
 //
-// In two cases, that conclusion could be wrong. The leader then marks B as "partial", which tells the follower not
-// to use B for this calculation:
+// In two cases, that conclusion could be wrong. The leader then marks B as "partial", which tells the follower to
+// use neither B's commit index nor B's time of arrival for such a conclusion:
 //
 //   - The commit index in B may be too low. For example, the follower lags and B ends at entry 30. B's commit index
 //     is then capped at 30, although 42 is committed.

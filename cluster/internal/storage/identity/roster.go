@@ -156,7 +156,8 @@ func (r *Roster) Supports(f *File, joins bool, last raftlog.Position) bool {
 	// Vote only for a candidate whose log has everything that this node has applied. That rules out candidates that
 	// would mistake this node for an earlier member with the same id. For example, entry 50 removes n3, and this
 	// node joins as n3 in entry 60. A candidate whose log ends at 40 has missed the removal, and would count this
-	// node's vote as the old n3's. A candidate whose log reaches 60 knows of the removal.
+	// node's vote as the old n3's. A candidate whose log reaches 60 knows of the removal, because the removal was
+	// committed before entry 60 was written.
 	//
 	// The checks above do not cover this case. They pass once this node's log has entry 60, but raft may then still
 	// be using an older member list, in which n3 means the old n3. That can happen after a snapshot from an older
