@@ -34,9 +34,9 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn marks the free keys of one tier (a key space's keys of one length) as used, so that they are not issued after
-// the restore. It marks only the positions (key numbers) below a limit, planned.row.HighWaterMark. The restore later
-// frees some of these keys again; see spare.go.
+// burn marks keys of one tier (a key space's keys of one length) as used, so that they are not issued after the
+// restore. It marks every position (key number) that the backup has not used and that lies below a limit,
+// planned.row.HighWaterMark. The restore later frees some of these keys again; see spare.go.
 //
 // The new state's table used_keys already has the backup's rows, and burn fills the gaps between them. For example,
 // if the backup has used the positions [0, 100) and [150, 200), and the limit is 1,000, burn adds rows for [100, 150)

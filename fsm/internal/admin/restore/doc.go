@@ -59,7 +59,10 @@
 // a leader for issuing). A burned key cannot be issued or returned. But a link can still be created with that key
 // in three cases:
 //
-//   - The table held_keys shows that the key was leased, so a caller may hold it (see held.go).
+//   - The table held_keys shows that the key was leased, so a caller may hold it (see held.go). But the restore
+//     leaves that table empty if the backup comes from another cluster, has key spaces that this cluster lacks, or is
+//     newer than this cluster's log. The cluster then cannot tell which keys have already had a link. The table is
+//     also empty before command set 12.
 //   - The caller has a receipt, the signed proof that it was given the key, from before a disaster (see below).
 //   - An admin restores a link with that key.
 //

@@ -105,8 +105,9 @@ func (t *Table) PublishedHosts() Hosts { return *t.publishedHosts.Load() }
 // cluster's lists with the backup's, because short URLs with any of these hosts may have been printed.
 //
 // RestoredHosts ignores a host from the backup's lists if the cluster has ever had links in a domain of that name.
-// The backup's entry may then be outdated. For example, the backup lists a.example as deleted, but an admin has since
-// added that domain again and created links in it.
+// The backup's entry may then be outdated. For example, the backup lists a.example as a former host of the default
+// domain. But an admin has since made the cluster forget that host, added a.example as a separate domain, and created
+// links in it.
 func RestoredHosts(current schema.Reader, backed *pb.Hosts) (*pb.Hosts, error) {
 	own := &pb.Hosts{}
 	if err := schema.ReadRow(current, store.Meta, schema.HostsKey, own); err != nil {

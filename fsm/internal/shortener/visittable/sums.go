@@ -17,8 +17,8 @@ import (
 // The table visit_sums holds sums of visits: one for all links of each domain, and one for the domain's links with
 // each tag. A sum covers the links that have the tag now, including their earlier visits.
 //
-// The table is first built in the background, in the same way as the indexes (see package lists). After that, each
-// log entry collects its changes in memory, and writes each changed sum once.
+// The table is first built in the background, in the same way as the indexes (see package lists). Each log entry
+// collects its changes in memory, and writes each changed sum once.
 
 // Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock
 // cannot expire them. The extra ones leave room for days in the future.

@@ -72,8 +72,8 @@ func (by Creator) decodeHistory(raw json.RawMessage) (*history, error) {
 // addHistory adds the history of an imported link, such as its creation time and its visits, to the command that
 // creates the link.
 //
-// A history may name only the link's owner, which is stored in create.Link. addHistory then leaves create.History nil,
-// so that the command also works in a cluster whose log format (command set) is too old to have create.History.
+// The link's owner is stored in create.Link. If the history has nothing but an owner, addHistory leaves create.History
+// nil, so that the command also works in a cluster whose log format (command set) is too old to have that field.
 func (by Creator) addHistory(create *pb.CreateLink, h *history) error {
 	if h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated || h.Restore {
 		create.History = &h.LinkHistory

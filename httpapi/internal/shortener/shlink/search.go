@@ -90,7 +90,8 @@ func (h *Handler) matchDomains(ctx context.Context, r *http.Request, level clust
 //
 // In three cases it reads all matches instead, and sorts them itself:
 //   - The requested order has no index.
-//   - The normal method gave up, because it found too few matches among the links that it may scan.
+//   - The normal method failed, for example because it found too few matches among the links that it may scan, or
+//     because its index is still being built.
 //   - The request has a filter, and there are so few links that reading them all is cheap. That gives an exact total.
 func (s *search) find() (matches, error) {
 	list, domains := s.w.byKey, []string{s.w.domain}
