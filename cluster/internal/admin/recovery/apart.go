@@ -25,8 +25,8 @@ import (
 // admin takes a snapshot of a follower's VM, and the caller gives the keys back for reuse. If the follower later
 // rejoins from that snapshot and reports, the cluster can burn all 50,000.
 //
-// A node that is known to have lost a split brain always reports. Otherwise the node compares its old log with the
-// leader's log, by two rules:
+// A node always reports if it is known to have lost a split brain, or to have belonged to another cluster.
+// Otherwise the node compares its old log with the leader's log, by two rules:
 //
 //   - The leader has the old log's last entry, and therefore all earlier entries. The node does not report.
 //   - The old log has a committed entry, and the leader has a different entry at that index. The node has served

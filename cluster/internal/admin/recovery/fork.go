@@ -67,7 +67,7 @@ func (p commonPast) has(tier *pb.Keyspace, used *pb.Used) bool {
 // reserved keys) again after the fork. The fork is the point where the node's log split from the cluster's. A node
 // hands out keys again when a client retries a request with an idempotency key, and gets the stored answer.
 //
-// The function reports true if both of these hold:
+// The function reports false for voucher codes. For other keys, it reports true if both of these hold:
 //
 //   - The answer was still stored at the fork. Only a lease for a single request (a direct lease) has a stored
 //     answer, which is kept for fsm.IdempotencyKept.

@@ -31,8 +31,9 @@ import (
 // below it are burned. Giving a floor has a second effect. If the removed nodes ever run again and meet this node
 // (a split brain), one side must stop. After a recovery with a floor, the removed nodes are the side that stops.
 //
-// Recover also repairs the damage that the method Survivor reports. Recover does only that repair, and adds no
-// entries, if the node is already the only member, has lost no entry, and gets no floor.
+// Recover also repairs the damage that the method Survivor reports. If the node is already the only member, has
+// lost no entry, and gets no floor, Recover normally does only that repair, and adds no entries. The method burns
+// has the exceptions, such as a copy or a diverged state.
 func (s *Stopped) Recover(floors fsm.Floors) error {
 	self, lost := s.splitMembers()
 	if err := s.checkRecovery(self, floors); err != nil {
@@ -57,7 +58,7 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 		return err
 	}
 
-	// recoveryEntry has applied the whole log.
+	// recoveryEntry has applied the entries that are known to be committed.
 	state, err := s.dir.Machine.State()
 	if err != nil {
 		return fmt.Errorf("state: %w", err)
@@ -163,8 +164,8 @@ func (s *Stopped) prepareIdentity(floors fsm.Floors) error {
 }
 
 // recoveryEntry returns the encoded log entry with the command RecoverCluster. As a leader does, it puts the hash
-// of the state into the entry, with the log index at which the state had that hash. To compute the hash,
-// recoveryEntry first applies the whole log to the state.
+// of the state into the entry, with the log index at which the state had that hash. recoveryEntry first applies the
+// log entries that are known to be committed.
 //
 // RecoverCluster also upgrades the cluster to this release's command set (the version of the log's commands). An
 // older release cannot perform that upgrade, so it must not apply the entry. The entry's field Version therefore

@@ -49,6 +49,9 @@ import (
 //	once the command is logged    the node renames the file, and shows the token
 //	after the rename              the token is in admin.token, but may never be shown
 //
+// A requested token differs in the second row: while the request is there, the node proposes the token even if the
+// node does not lead, or another admin token exists.
+//
 // The token in admin.token is never proposed again, because it may have been revoked.
 //
 // The operator can withdraw a request by removing admin.token.request. After the node has written admin.token.new,

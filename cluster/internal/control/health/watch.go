@@ -66,8 +66,8 @@ func (m *Monitor) CommitStall() time.Duration {
 }
 
 // watchStart marks a starting node as stranded (m.stranded) if the node has found no majority for a while. A
-// stranded node may be the only node that is still running. So it serves redirects from the state on its disk, and
-// passes the health check /readyz/redirects.
+// stranded node may be the only node that is still running. So it no longer counts as starting: it serves redirects
+// from the state on its disk, and passes the health check /readyz/redirects.
 //
 // watchStart does not mark the node if the cluster may be working without it, for example because wrong settings
 // cut off only this node. If that node passed the health check, a rolling update would go on to stop the next node.

@@ -55,9 +55,9 @@ func isLastTier(all []client.RestoredKeyspace, i int) bool {
 // cost is the number of keys that each key space has burned (discarded because they may have been issued), and the
 // number that it has left.
 //
-// The parameters "before" and "after" are the node's key counts from before and after the recovery. Equal counts mean
-// that the node has not applied the recovery's log entry yet, so the estimates stay. That happens if earlier log
-// entries are still unapplied, because only a running node can apply those.
+// The parameters "before" and "after" are the node's key counts from before and after the recovery. They come from a
+// dry run of the node's log. Equal counts mean that the dry run did not reach the recovery's entry, so the estimates
+// stay. That happens if an earlier entry restores a backup, because a dry run stops at such an entry.
 func ReplaceEstimates(costs []FloorCost, before, after map[string]fsm.KeyCounts) bool {
 	if maps.Equal(before, after) {
 		return false
