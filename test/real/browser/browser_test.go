@@ -181,10 +181,14 @@ func (p *page) load(url string) {
 	}
 }
 
+// patience bounds each wait for a page. One wait can cover a hundred requests, such as the copies before a deletion,
+// and on a busy machine those take more than half a minute.
+const patience = 2 * time.Minute
+
 // do runs actions with a timeout. It repeats one whose element the page replaced after the action had found it.
 func (p *page) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	for _, action := range actions {
 		err := chromedp.Do(ctx, action)
@@ -199,7 +203,7 @@ func (p *page) do(actions ...chromedp.Action[chromedp.Void]) {
 
 func evaluate[T any](p *page, js string) T {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](inScope(js), chromedp.EvalAwaitPromise))
 	if err != nil {
@@ -211,9 +215,9 @@ func evaluate[T any](p *page, js string) T {
 // until waits until an expression is true. Errors count as false, because the page may be loading.
 func (p *page) until(js string) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, 40*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, patience+10*time.Second)
 	defer cancel()
-	check.Until(p.t, 30*time.Second, func() (bool, string) {
+	check.Until(p.t, patience, func() (bool, string) {
 		done, err := chromedp.Run(ctx, chromedp.Evaluate[bool](inScope("!!("+js+")")))
 		if !done {
 			time.Sleep(40 * time.Millisecond) // faster polling takes the CPU from the page
@@ -242,7 +246,7 @@ func (p *page) shoot(name string) {
 	if dir == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	png, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
 	if err == nil {

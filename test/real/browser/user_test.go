@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -95,7 +94,7 @@ func (p *page) aim(element string) (x, y float64) {
 
 // missed reports whether the last click was dropped. An error means that it has loaded another page.
 func (p *page) missed() bool {
-	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	missed, _ := chromedp.Run(ctx, chromedp.Evaluate[bool]("!!window.aimed?.missed"))
 	return missed
