@@ -34,7 +34,8 @@ if [ -d /run/systemd/system ] && { [ "$1" = remove ] || [ "$1" = 0 ]; }; then sy
 	if grep -Eqs '^[^#]*(\<auth"?[[:space:]]*:|\<KGS_AUTH=)' /etc/kgs/kgs.yaml /etc/kgs/kgs.env; then return; fi
 	cat <<'END'
 kgs: /etc/kgs/kgs.yaml does not set auth. Since 0.15.0, such a node requires a token from every
-client, also on this machine. If your programs send none, do one of these before you restart it:
+client, also on this machine, unless it is a local node with auto-init. If your programs send
+no token, do one of these before you restart the node:
 - Turn tokens on, and give each program one ('kgs help token create'). Once all nodes are
   upgraded, transfer its links: kgs links bulk-update --no-owner --domain '*' --set-owner NAME
 - Or add the line 'auth: local' to that file. Remove it before you go back to 0.14.0.
