@@ -38,6 +38,22 @@ func TestTheSelectionFollowsTheList(t *testing.T) {
 	p.lists("#link-count, #selected", "10 links")
 }
 
+// Until the user types, a dialog counts all selected links. Some of them may need no change.
+func TestADialogSaysThatFewerLinksChange(t *testing.T) {
+	t.Parallel()
+	node, admin := guarded(t)
+	command(t, node, admin, "links", "import", tempFile(t, "url,expires_at\nhttps://go.dev/1,2099-01-01T00:00:00Z\nhttps://go.dev/2,\n"))
+	p := open(t, 1280, node.URL+"/ui/#links")
+	p.signIn(admin, "admin")
+
+	p.click("#select-page", "#bulk-expiry")
+	p.lists("dialog h2", "Change the expiry of 2 links")
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "Only 1 link would change. Nothing has changed yet")
+	p.confirm()
+	p.shows("body", "Changed 1 link")
+}
+
 // The page counts only the links that a writer can change, and warns that a writer cannot undo a deletion.
 func TestTheCountsOfAWriter(t *testing.T) {
 	t.Parallel()
@@ -136,6 +152,21 @@ func TestTheQuestionsOfAnImport(t *testing.T) {
 		p.clickOn(`$$(".import .acts button").at(-1)`)
 	}
 	p.shows(".import-status", "2 rows.")
+	p.click("dialog .primary")
+	p.shows("dialog .report", "Imported 2 links.")
+}
+
+// The column's select already shows Alias, so only a button can say that the numbers are meant.
+func TestAnImportKeepsAliasesThatLookReformatted(t *testing.T) {
+	t.Parallel()
+	node, admin := guarded(t)
+	p := open(t, 1280, node.URL+"/ui/#links")
+	p.signIn(admin, "admin")
+
+	p.preview("alias,url\n2024.0,https://go.dev/a\n2025.0,https://go.dev/b\n")
+	p.shows(".rejected", "a spreadsheet may have changed this number")
+	p.click(".rejected button")
+	p.shows(".import-links", "2025.0")
 	p.click("dialog .primary")
 	p.shows("dialog .report", "Imported 2 links.")
 }

@@ -61,12 +61,20 @@ const traits = ({ history = {}, ...link }) => [
 ].filter(Boolean);
 
 // rejections shows rows with their reasons. Rows with a new reason come first, because one column can stop thousands.
-export function rejections(title, rows, save) {
+// map, if it is given, sets the field of a column.
+export function rejections(title, rows, save, map) {
   const groups = Array.from(Map.groupBy(rows, (row) => row.reason).values());
   const hidden = groups.slice(mostShown).flat().length;
   return rows.length > 0 && part(title, button({ className: "small", onclick: save }, icon("download"), "Download"),
     h("ul", { className: "rejected" },
       groups.slice(0, mostShown).map(([{ line, reason, message, stops }, ...more]) =>
-        h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), stops ? stopWords(stops) : messageWords(message ?? { cause: reason })))),
+        h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), stops ? stopWords(stops) : messageWords(message ?? { cause: reason }),
+          map && !stops && mapButtons(message?.advice ?? [], map)))),
     h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it with the same choices."));
 }
+
+// mapButtons lets the user follow advice about a column. The column's select cannot do that if it already shows the
+// field, as a guess that the user is asked to confirm.
+const mapButtons = (advice, map) => advice
+  .filter(({ option, column, value }) => option === "map" && column && value)
+  .map(({ column, value }) => h("p", {}, button({ className: "small", onclick: () => map(column, value) }, `Import as ${fieldLabel(value)}`)));

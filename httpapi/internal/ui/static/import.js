@@ -174,6 +174,10 @@ class ImportView {
       this.#refresh({ corrections: new Map() });
     };
     const answer = (value) => this.#refresh({ chosen: { ...chosen, [read.missing]: value } });
+    const map = (column, to) => {
+      this.#input.focus(); // the button goes away
+      this.#refresh({ corrections: new Map(corrections).set(column, to) });
+    };
     for (const box of this.#choices.querySelectorAll("[name^=keep_]")) box.checked = chosen[box.name] ?? read?.options[box.name] ?? box.name !== "keep_domains";
     render(this.#columns, read && [error ? show.answers(read, answer) : show.notes(read), show.columns(read, corrections.size > 0 && reset)]);
     for (const select of this.#columns.querySelectorAll("select")) select.value = corrections.get(select.dataset.column) ?? select.dataset.value;
@@ -183,18 +187,18 @@ class ImportView {
     put(this.#status, isReading ? "Reading the file…" : hasPreview ? summary(read, ready) : "");
     put(this.#question, !isReading && ready.length > 0 && read.guessed ? "kgs has guessed what the columns mean. Does the preview look right?" : "");
     render(this.#rows,
-      hasPreview && [show.firstLinks(ready), this.#rejections("Will be rejected", read.expected)],
+      hasPreview && [show.firstLinks(ready), this.#rejections("Will be rejected", read.expected, map)],
       run && (hasEnded ? this.#rejections("Rejected", refusals(read, run)) : progressOf(run)));
   }
 
   // #rejections shows the rows that the parser refuses, and those in reasons.
-  #rejections(title, reasons) {
+  #rejections(title, reasons, map) {
     const { file, options, rows } = this.#state.read;
     const rejected = rows.flatMap(({ line, reason, message, stops }, i) => (reason || reasons.has(i) ? [{ line, message, stops, reason: reason ?? reasons.get(i) }] : []));
     return show.rejections(title, rejected, async () => {
       this.#fault(null);
       await readRejects(file, options, reasons).then(saveRejects, (error) => this.#fault(error));
-    });
+    }, map);
   }
 
   // start imports the rows, or continues after an error. From then on the choices are locked: a changed row would

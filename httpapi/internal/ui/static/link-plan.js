@@ -82,7 +82,7 @@ export function askWithPlan({ title, amount, path, filter, changes = () => ({}),
     const { plan } = state;
     if (preview && !same(shown?.changes, wanted)) return false;
     if (plan.count > 0 && !isCovered(plan, shown)) {
-      throw new Error(`${plan.count > shown?.count ? "More links match now" : "These are not the same links as before"}. Nothing has changed yet: check them, and confirm again.`);
+      throw new Error(`${difference(plan, shown)}. Nothing has changed yet: check them, and confirm again.`);
     }
 
     state.sum = { changes: wanted };
@@ -110,6 +110,13 @@ export function askWithPlan({ title, amount, path, filter, changes = () => ({}),
   }
 
   ask({ ...rest, title: title(amount), body: [named, rest.body], prepare, work });
+}
+
+// difference says why the user must confirm again. The shown plan may predate what the user has entered.
+function difference(plan, shown) {
+  if (plan.count > shown?.count) return "More links match now";
+  if (plan.count < shown?.count && !same(plan.changes, shown.changes)) return `Only ${plural(plan.count, "link")} would change`;
+  return "These are not the same links as before";
 }
 
 // isCovered reports whether the user has seen a plan. One with more links than names may have shrunk, because among
