@@ -250,8 +250,6 @@ func warnings(restored *pb.Restored, k *pb.RestoredKeyspace) (texts []string) {
 	case k.Left == 0:
 		texts = append(texts, fmt.Sprintf("key space %q has no keys left", k.Name))
 	case !restored.Adopted || isSuspended:
-	case restored.Disaster:
-		texts = append(texts, fmt.Sprintf("keys of %q repeat only if over a billion were lost", k.Name))
 	default:
 		texts = append(texts, fmt.Sprintf("%q can repeat any keys%s issued from position %d on", k.Name, length, k.HighWaterMark))
 	}
