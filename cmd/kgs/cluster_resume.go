@@ -22,7 +22,7 @@ func newClusterResume(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resume [--rolled-back]",
 		Short: "After a long downtime, say whether the disks were put back to a snapshot",
-		Long: `If the whole cluster was down for longer than --max-downtime, an hour by default, it pauses
+		Long: `If all or most nodes were down for longer than --max-downtime, an hour by default, kgs pauses
 redemptions and the key spaces of under ten billion keys. From the inside, a power cut looks
 the same as disks that were put back to a snapshot, after which keys would be issued twice.
 
