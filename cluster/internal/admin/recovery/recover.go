@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -58,15 +59,14 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 		return err
 	}
 
-	// recoveryEntry has applied the entries that are known to be committed.
-	state, err := s.dir.Machine.State()
+	empty, err := s.countEmptyEntries()
 	if err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
 
 	recovery := identity.Recovery{
 		From:    s.last,
-		Empty:   state.EmptyEntries,
+		Empty:   empty,
 		Term:    s.term + termLeap,
 		Floor:   floors.String() != "",
 		Lost:    lost,
@@ -94,6 +94,18 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
+}
+
+// countEmptyEntries returns the number of empty entries up to the end of the log. The state has counted only the
+// applied ones, and the last entries of a survivor are usually not known to be committed.
+func (s *Stopped) countEmptyEntries() (uint64, error) {
+	state, err := s.dir.Machine.State()
+	if err != nil {
+		return 0, err
+	}
+
+	applied, _ := slices.BinarySearch(s.emptyAt, s.dir.Machine.Applied()+1)
+	return state.EmptyEntries + uint64(len(s.emptyAt)-applied), nil
 }
 
 // splitMembers returns this node, and the addresses of the other members by id. self has no

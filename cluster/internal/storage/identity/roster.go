@@ -309,7 +309,7 @@ func (r *Roster) readLog(applied uint64) error {
 		if entry.Type == raft.LogCommand && hasChange(entry.Data) {
 			r.lastChange = r.lastRead
 		}
-		if isEmpty(commandsIn(&entry)) {
+		if IsEmptyEntry(commandsIn(&entry)) {
 			r.pendingEmpty = append(r.pendingEmpty, index)
 		}
 		for _, cmd := range nodeCommands(commandsIn(&entry)) {

@@ -66,8 +66,8 @@ func hasChange(entry []byte) bool {
 	return false
 }
 
-// isEmpty reports whether an encoded log entry has only a KeepAlive.
-func isEmpty(entry []byte) bool {
+// IsEmptyEntry reports whether an encoded log entry has only a KeepAlive.
+func IsEmptyEntry(entry []byte) bool {
 	commands := 0
 	for number, encoded := range messages(entry) {
 		if number != commandsField {
