@@ -170,8 +170,8 @@ func (tr *tier) refuseNotInTier(code pb.Code, key string) *pb.Result {
 // ok is false if no client can have received that key, so the client that presents the key has guessed it.
 //
 // A leased key waits in the leader's buffer until it is handed out. So before the leader proposes a link, it checks
-// that the key has left the buffer. But a key also passes that check if it has not reached the buffer yet. To catch
-// such keys, the leader sends bufferedTo, the log index of the last lease that had reached the buffer. For example,
+// that the key has left the buffer. But a key also passes that check if the buffer does not know its lease yet. To
+// catch such keys, the leader sends bufferedTo, the log index of the last lease that the buffer knew. For example,
 // if entries 50 and 60 lease keys and bufferedTo is 50, ok is false for the keys of entry 60.
 func (tr *tier) issuingLease(pos, bufferedTo uint64) (lease *pb.Used, ok bool) {
 	_, row, ok := tr.used().Find(pos)
