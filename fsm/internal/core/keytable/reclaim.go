@@ -91,7 +91,7 @@ func (tr *tier) holderAt(pos uint64) *pb.Used {
 // issue them again. An admin may restore a link under such a key. row may be nil.
 //
 // A key is spent if it is marked as used for good (burned), or if it was leased before the cluster last lost
-// log entries. A key from a later lease is not spent, however old it is, because its holder or a former
+// log entries. A key that was leased since is not spent, even years later, because its holder or a former
 // leader can still give it back for reuse.
 func IsSpent(state *pb.ClusterState, row *pb.Used) bool {
 	switch {
