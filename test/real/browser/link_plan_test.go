@@ -49,7 +49,7 @@ func TestADialogSaysThatFewerLinksChange(t *testing.T) {
 	p.click("#select-page", "#bulk-expiry")
 	p.lists("dialog h2", "Change the expiry of 2 links")
 	p.click("dialog .primary")
-	p.shows("dialog .fault", "Only 1 link would change. Nothing has changed yet")
+	p.shows("dialog .fault", "With what you entered, 1 link would change. Nothing has changed yet")
 	p.confirm()
 	p.shows("body", "Changed 1 link")
 }

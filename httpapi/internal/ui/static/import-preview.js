@@ -73,8 +73,9 @@ export function rejections(title, rows, save, map) {
     h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it with the same choices."));
 }
 
-// mapButtons lets the user follow advice about a column. The column's select cannot do that if it already shows the
-// field, as a guess that the user is asked to confirm.
+// mapButtons lets the user confirm that a column has short codes, although they look like reformatted numbers. The
+// column's select cannot do that, because it already shows the field. Passwords get no such button: one click would
+// also make a password of each placeholder in the column, such as "none".
 const mapButtons = (advice, map) => advice
-  .filter(({ option, column, value }) => option === "map" && column && value)
+  .filter(({ option, column, value }) => option === "map" && column && ["key", "alias", "code"].includes(value))
   .map(({ column, value }) => h("p", {}, button({ className: "small", onclick: () => map(column, value) }, `Import as ${fieldLabel(value)}`)));

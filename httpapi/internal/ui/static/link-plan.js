@@ -114,9 +114,8 @@ export function askWithPlan({ title, amount, path, filter, changes = () => ({}),
 
 // difference says why the user must confirm again. The shown plan may predate what the user has entered.
 function difference(plan, shown) {
-  if (plan.count > shown?.count) return "More links match now";
-  if (plan.count < shown?.count && !same(plan.changes, shown.changes)) return `Only ${plural(plan.count, "link")} would change`;
-  return "These are not the same links as before";
+  if (!same(plan.changes, shown?.changes)) return `With what you entered, ${plural(plan.count, "link")} would change`;
+  return plan.count > shown.count ? "More links match now" : "These are not the same links as before";
 }
 
 // isCovered reports whether the user has seen a plan. One with more links than names may have shrunk, because among
