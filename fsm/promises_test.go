@@ -65,6 +65,7 @@ type holder struct {
 	direct      bool
 	gone        bool // given back
 	burned      bool // it must not come again
+	mayBeBurned bool // a floor or a report of foreign keys has followed the lease
 }
 
 // claims are the positions of a length that are used without a lease: those that it began
@@ -148,6 +149,7 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 		return p.excludedKeys(op.ExcludeKeys, r.Excluded)
 	case *pb.Command_BurnKeys:
 		p.reported(op.BurnKeys)
+		p.mayBurn()
 	case *pb.Command_Release:
 		return p.released(op.Release, r)
 	case *pb.Command_ReturnKeys:
@@ -178,6 +180,7 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 			p.claimed[row.Id] = &claims{count: int(row.HighWaterMark), above: row.HighWaterMark}
 		} else if c.GetCreateKeyspace().GetFloor() > 0 {
 			p.uncounted = true // the floor of a key space that exists may burn keys
+			p.mayBurn()
 		}
 	case *pb.Command_RecoverCluster:
 		p.burn()
@@ -352,12 +355,12 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 
 // mayBeOfLostLease reports whether the receipt in op may come from a log entry that a disaster lost. The world also
 // signs receipts for leases that never were, and nobody can tell the two apart. Such a receipt is older than the
-// disaster, and its key has not been leased since. last is the key's last holder, or nil.
+// disaster, and its key has not been leased since it was burned. last is the key's last holder, or nil.
 func (p *promises) mayBeOfLostLease(op *pb.CreateLink, last *holder) bool {
 	state := check.Must(p.d.m.State())
 	_, secret := receipts.OpenWithAny(op.Link.Owner, state.ReceiptSecret, state.EarlierReceiptSecrets, op.Receipt)
 	isOlder := secret != nil && !bytes.Equal(secret, state.ReceiptSecret)
-	return isOlder && (last == nil || last.burned)
+	return isOlder && (last == nil || last.burned || last.mayBeBurned)
 }
 
 // holderOf returns who has a key that can have a link, or nil.
@@ -424,6 +427,13 @@ func (p *promises) burn() {
 	p.uncounted = true
 	for _, h := range p.keys {
 		h.burned = true
+	}
+}
+
+// mayBurn notes a command that burns only some keys, without saying which.
+func (p *promises) mayBurn() {
+	for _, h := range p.keys {
+		h.mayBeBurned = true
 	}
 }
 
@@ -533,11 +543,12 @@ func TestPromisesTrustOnlyAReceiptThatADisasterMayHaveLost(t *testing.T) {
 		receipt []byte
 		isFault bool
 	}{
-		"an earlier receipt for a key that nobody had": {nil, earlier, false},
-		"an earlier receipt for a key returned before": {&holder{gone: true, burned: true}, earlier, false},
-		"an earlier receipt for a key returned since":  {&holder{gone: true}, earlier, true},
-		"a current receipt for a key that nobody had":  {nil, current, true},
-		"a current receipt for a key returned before":  {&holder{gone: true, burned: true}, current, true},
+		"an earlier receipt for a key that nobody had":     {nil, earlier, false},
+		"an earlier receipt for a key returned before":     {&holder{gone: true, burned: true}, earlier, false},
+		"an earlier receipt for a key returned since":      {&holder{gone: true}, earlier, true},
+		"an earlier receipt for a key below a later floor": {&holder{gone: true, mayBeBurned: true}, earlier, false},
+		"a current receipt for a key that nobody had":      {nil, current, true},
+		"a current receipt for a key returned before":      {&holder{gone: true, burned: true}, current, true},
 		"a forged receipt": {nil, []byte("forged"), true},
 		"no receipt":       {nil, nil, true},
 	} {
