@@ -51,7 +51,7 @@ func TestRestoreSnapshot(t *testing.T) {
 				e.Header().Get("X-Kgs-Index"), old.ClusterID(), header.Index, header.Term, strictjson.FormatTime(header.Time)),
 			`"adopted":true,"disaster":true,"links":1,"links_lost":0,"keyspaces":[{"name":"default",`,
 			`"high_water_mark":12345678901,`,
-			`"warnings":["\"default\" repeats keys `, ` only if another cluster reached position 12345678901"`)
+			`"warnings":["\"default\" can repeat keys `, ` if another cluster reached position 12345678901"`)
 		want := cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}
 		check.DeepEqual(t, node.argsOf("RestoreBackup")[0].(cluster.RestoreRequest), want)
 

@@ -163,8 +163,11 @@ func TestAnImportKeepsAliasesThatLookReformatted(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/#links")
 	p.signIn(admin, "admin")
 
-	p.preview("alias,url\n2024.0,https://go.dev/a\n2025.0,https://go.dev/b\n")
-	p.shows(".rejected", "a spreadsheet may have changed this number")
+	p.preview("url,password\nhttps://go.dev/a,2027.00\n")
+	p.shows(".rejected", "choose Ignore for “password”, and then Password")
+
+	p.upload(tempFile(t, "alias,url\n2024.0,https://go.dev/a\n2025.0,https://go.dev/b\n"))
+	p.shows(".rejected", `alias "2024.0": a spreadsheet may have changed this number`)
 	p.click(".rejected button")
 	p.shows(".import-links", "2025.0")
 	p.click("dialog .primary")

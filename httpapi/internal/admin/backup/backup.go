@@ -251,7 +251,7 @@ func warnings(restored *pb.Restored, k *pb.RestoredKeyspace) (texts []string) {
 		texts = append(texts, fmt.Sprintf("key space %q has no keys left", k.Name))
 	case !restored.Adopted || isSuspended:
 	default:
-		texts = append(texts, fmt.Sprintf("%q repeats keys%s only if another cluster reached position %d", k.Name, length, k.HighWaterMark))
+		texts = append(texts, fmt.Sprintf("%q can repeat keys%s if another cluster reached position %d", k.Name, length, k.HighWaterMark))
 	}
 	return texts
 }

@@ -69,13 +69,15 @@ export function rejections(title, rows, save, map) {
     h("ul", { className: "rejected" },
       groups.slice(0, mostShown).map(([{ line, reason, message, stops }, ...more]) =>
         h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), stops ? stopWords(stops) : messageWords(message ?? { cause: reason }),
-          map && !stops && mapButtons(message?.advice ?? [], map)))),
+          map && !stops && message?.advice?.map((advice) => confirmation(advice, map))))),
     h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it with the same choices."));
 }
 
-// mapButtons lets the user confirm that a column has short codes, although they look like reformatted numbers. The
-// column's select cannot do that, because it already shows the field. Passwords get no such button: one click would
+// confirmation lets the user follow advice to confirm a column's field, for example because its short codes look like
+// reformatted numbers. The column's select already shows that field. Passwords get no button, because one click would
 // also make a password of each placeholder in the column, such as "none".
-const mapButtons = (advice, map) => advice
-  .filter(({ option, column, value }) => option === "map" && column && ["key", "alias", "code"].includes(value))
-  .map(({ column, value }) => h("p", {}, button({ className: "small", onclick: () => map(column, value) }, `Import as ${fieldLabel(value)}`)));
+function confirmation({ option, column, value }, map) {
+  if (option !== "map" || !column) return false;
+  if (value === "password") return h("p", { className: "dim" }, `To import the passwords, choose Ignore for “${column}”, and then ${fieldLabel(value)}.`);
+  return ["key", "alias", "code"].includes(value) && h("p", {}, button({ className: "small", onclick: () => map(column, value) }, `Import as ${fieldLabel(value)}`));
+}

@@ -114,7 +114,8 @@ export function askWithPlan({ title, amount, path, filter, changes = () => ({}),
 
 // difference says why the user must confirm again. The shown plan may predate what the user has entered.
 function difference(plan, shown) {
-  if (!same(plan.changes, shown?.changes)) return `With what you entered, ${plural(plan.count, "link")} would change`;
+  if (!shown) return `kgs has now counted ${plural(plan.count, "link")}`;
+  if (!same(plan.changes, shown.changes)) return `With what you entered, ${plural(plan.count, "link")} would change`;
   return plan.count > shown.count ? "More links match now" : "These are not the same links as before";
 }
 
