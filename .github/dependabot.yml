@@ -11,6 +11,7 @@ updates:
     # docs/CONTRIBUTING.md says why.
     ignore:
       - dependency-name: github.com/hashicorp/raft
+      - dependency-name: github.com/hashicorp/raft-boltdb/v2
       - dependency-name: github.com/hashicorp/go-metrics
         versions: [">= 0.7.0"]
 
