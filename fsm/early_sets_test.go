@@ -94,7 +94,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.PausedLinks, link.GetPaused()),
 			ifUsed(cmdset.RestoredLinks, c.History.GetRestore()),
 			ifUsed(cmdset.Gaps, c.LeaseLost),
-			ifUsed(cmdset.WritersReceipts, c.ByWriter))
+			ifUsed(cmdset.WritersReceipts, c.ByWriter),
+			ifUsed(cmdset.KeyspaceSearches, c.FindInKeyspace))
 	case *pb.Command_UpdateLink:
 		u := op.UpdateLink
 		return max(
@@ -131,6 +132,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.DomainSettings, put.TryLowerCase != nil || put.Keyspace != nil))
 	case *pb.Command_DeleteDomain:
 		return cmdset.Domains
+	case *pb.Command_RememberHost, *pb.Command_ForgetHost:
+		return cmdset.RememberedHosts
 	case *pb.Command_PutWebhook:
 		return max(
 			cmdset.Webhooks,
@@ -148,6 +151,8 @@ func earlySetOf(cmd *pb.Command) uint32 {
 		return cmdset.Founding
 	case *pb.Command_RaiseVersion:
 		return max(cmdset.Upgrades, op.RaiseVersion.GetVersion())
+	case *pb.Command_KeepAlive, *pb.Command_ResumeCluster:
+		return cmdset.Downtimes
 	case *pb.Command_SetClock:
 		return cmdset.ClockCorrection
 	case *pb.Command_ExpireRecords:
@@ -168,7 +173,9 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.Sessions, c.GetPerson() != ""),
 			ifUsed(cmdset.Editors, c.GetRole() == pb.Role_EDITOR),
 			ifUsed(cmdset.Restrictions, c.GetCheckout()),
-			ifUsed(cmdset.SuppliedTokens, c.GetSupplied()))
+			ifUsed(cmdset.SuppliedTokens, c.GetSupplied()),
+			ifUsed(cmdset.SeveralKeyspaces, c.GetKeyspace() != "" && c.GetRole() == pb.Role_WRITE),
+			ifUsed(cmdset.SeveralKeyspaces, len(c.GetMoreKeyspaces()) > 0))
 	case *pb.Command_ChangeCertificates:
 		return cmdset.Certificates
 	case *pb.Command_StageBackup:
@@ -187,7 +194,10 @@ func earlySetOf(cmd *pb.Command) uint32 {
 			ifUsed(cmdset.CompressedBackups, op.BeginRestore.StateSize != 0),
 			ifUsed(cmdset.RestoredRevocations, len(header.GetRevokedTokens()) > 0),
 			ifUsed(cmdset.EarlierReceipts, len(header.GetReceiptSecrets()) > 0),
-			ifUsed(cmdset.Disasters, op.BeginRestore.Disasters))
+			ifUsed(cmdset.Disasters, op.BeginRestore.Disasters),
+			ifUsed(cmdset.RememberedHosts, header.GetHosts() != nil),
+			ifUsed(cmdset.OpenDisasters, header.GetHasTokens() || header.GetHasWebhooks()),
+			ifUsed(cmdset.Downtimes, header.GetEmptyEntries() != 0))
 	case *pb.Command_AbortRestore:
 		return cmdset.RestoreJobs
 	case *pb.Command_RestoreBackup:

@@ -159,8 +159,12 @@ var golden = map[string]struct {
 		check.Equal(t, d.m.Version(), uint32(19))
 	}},
 	// Random commands of version 20.
-	"testdata/v20.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v20.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		check.Equal(t, d.m.Version(), uint32(20))
+	}},
+	// Random commands of version 21.
+	"testdata/v21.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		check.Equal(t, d.m.Version(), uint32(21))
 	}},
 }
 

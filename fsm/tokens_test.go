@@ -10,7 +10,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -217,15 +216,4 @@ func BenchmarkAuthenticate(b *testing.B) {
 			b.Fatalf("got %+v, want Role = %v", role, pb.Role_READ)
 		}
 	}
-}
-
-// A node of an earlier release must never apply such a token, which it would misread.
-func TestWiderTokensWaitForTheUpgrade(t *testing.T) {
-	for _, token := range []*pb.CreateToken{
-		{Role: pb.Role_WRITE, Keyspace: "a"},
-		{Role: pb.Role_KEYS, Keyspace: "a", MoreKeyspaces: []string{"b"}},
-	} {
-		check.Equal(t, Needs(cmd(token)), cmdset.SeveralKeyspaces)
-	}
-	check.Equal(t, Needs(cmd(&pb.CreateToken{Role: pb.Role_KEYS, Keyspace: "a", Checkout: true})), cmdset.Oldest)
 }

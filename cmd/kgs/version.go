@@ -17,7 +17,7 @@ import (
 var version string
 
 // comingRelease is the number of a build without a tag.
-const comingRelease = "0.15.0"
+const comingRelease = "0.16.0"
 
 var (
 	releaseNumber = regexp.MustCompile(`^v?\d+\.\d+\.\d+`)

@@ -8,7 +8,7 @@ import (
 )
 
 // comingRelease is the number of a build without a tag.
-const comingRelease = "0.15.0"
+const comingRelease = "0.16.0"
 
 // version is the output of 'git describe', in parts that package managers can order.
 type version struct {

@@ -4,7 +4,7 @@
 // has gained to testdata/names, and empty upgradeSteps. Between releases the copies never change: if the
 // changelog asks users to edit their programs, add that edit to upgradeSteps.
 //
-// Each testdata/*/program.go is an exact copy from 0.14.0. The pages are in its folder docs:
+// Each testdata/*/program.go is an exact copy from 0.15.0. The pages are in its folder docs:
 //
 //	first    http-api.md
 //	pool     guides/keys.md

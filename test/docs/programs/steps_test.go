@@ -2,14 +2,7 @@ package programs
 
 // upgradeSteps are the changes that docs/CHANGELOG.md asks of a program of the last release. The test
 // applies them to the frozen programs, which never change.
-var upgradeSteps = []upgradeStep{
-	{
-		changelog: "set `httpapi.Config.Local`",
-		programs:  []string{"httpapi"},
-		old:       "httpapi.Config{",
-		new:       "httpapi.Config{Local: true,",
-	},
-}
+var upgradeSteps []upgradeStep
 
 // upgradeStep is one edit that users must make to their programs.
 type upgradeStep struct {

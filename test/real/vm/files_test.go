@@ -18,7 +18,7 @@ import (
 )
 
 // released is the commit of the newest release, whose package the guest upgrades.
-const released = "36425726"
+const released = "a078d322"
 
 //go:embed debian.sh
 var debianScript string

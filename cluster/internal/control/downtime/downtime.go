@@ -26,7 +26,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
@@ -116,7 +115,7 @@ func (l *Leader) KeepAlive(ctx context.Context) {
 func (l *Leader) dueIn() time.Duration {
 	interval := fsm.KeepAliveAfter(l.Process.limit)
 	state, err := l.Machine.State()
-	if err != nil || cmdset.Of(state) < cmdset.Downtimes {
+	if err != nil {
 		return interval
 	}
 

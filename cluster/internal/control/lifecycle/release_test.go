@@ -26,7 +26,7 @@ func TestAnEmptyNodeStopsBeforeItJoinsOrFoundsWithAnUnsupportedRelease(t *testin
 				n.set(c.peer, "n2:1")
 
 				n.start()
-				n.expectAfter(long, "end: unsupported release: peer runs a release before 0.14.0")
+				n.expectAfter(long, "end: unsupported release: peer runs a release before 0.15.0")
 				check.Equal(t, n.File.Name().Cluster, "")
 			})
 		})

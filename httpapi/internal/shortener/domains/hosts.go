@@ -13,7 +13,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
@@ -40,7 +39,7 @@ func (h *Handler) RememberBaseHost(ctx context.Context, log hclog.Logger) {
 		return
 	}
 
-	for awaitHosts(ctx, h.Node.Machine()) == nil {
+	for awaitInit(ctx, h.Node.Machine()) == nil {
 		pause := rememberAgain
 		switch err := h.remember(ctx, name); {
 		case errors.Is(err, fsm.ErrTooManyDomains):
@@ -57,11 +56,11 @@ func (h *Handler) RememberBaseHost(ctx context.Context, log hclog.Logger) {
 	}
 }
 
-// awaitHosts waits until the cluster is initialized, and all its nodes can remember hosts.
-func awaitHosts(ctx context.Context, state *fsm.Machine) error {
+// awaitInit waits until the cluster is initialized.
+func awaitInit(ctx context.Context, state *fsm.Machine) error {
 	for {
 		applied := state.Applied()
-		if state.Initialized() && state.Version() >= cmdset.RememberedHosts {
+		if state.Initialized() {
 			return nil
 		}
 		if err := state.WaitApplied(ctx, applied+1); err != nil {

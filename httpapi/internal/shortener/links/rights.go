@@ -4,7 +4,6 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -13,14 +12,7 @@ import (
 // mayChange reports whether the caller may change and delete a link. Reads pass this on, so that clients need not
 // know the rule. The log checks each change again.
 func (h *Handler) mayChange(c echo.Context, link *pb.Link) bool {
-	return access.Has(c, pb.Role_EDITOR) ||
-		access.Has(c, pb.Role_WRITE) && (link.Owner == access.Bearer(c).Owner || h.isOpenToWriters(link.Owner))
-}
-
-// isOpenToWriters reports whether every writer may change the links of an owner. That is true of links without an
-// owner, until the last node is upgraded.
-func (h *Handler) isOpenToWriters(owner string) bool {
-	return owner == "" && h.Node.Machine().Version() < cmdset.OwnLinksOnly
+	return access.Has(c, pb.Role_EDITOR) || access.Has(c, pb.Role_WRITE) && link.Owner == access.Bearer(c).Owner
 }
 
 // readChangeable applies the parameter changeable to a filter. It returns false if no link can match then.

@@ -7,10 +7,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
-	"github.com/kgs-cluster/kgs/fsm/cmdset"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/checklist"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -43,27 +39,10 @@ func PrintSteps(ctx context.Context, s *remote.Session) {
 }
 
 func readSteps(ctx context.Context, s *remote.Session) ([]client.Step, error) {
-	spaces, err := s.AllKeyspaces(ctx) // this comes first, because it lets the node catch up
-	if err != nil {
+	if _, err := s.AllKeyspaces(ctx); err != nil { // this lets the node catch up
 		return nil, err
 	}
 
 	status, err := s.ClusterStatus(ctx)
-	if err != nil || status.Commands >= cmdset.OpenDisasters {
-		return status.Steps, err
-	}
-
-	// Until its upgrade has ended, a cluster does not record what a disaster has lost.
-	f := checklist.Facts{Disaster: &pb.Disaster{LostTokens: true, LostWebhooks: true}}
-	for _, k := range spaces {
-		f.Keyspaces = append(f.Keyspaces, checklist.Keyspace{
-			Name:            k.Name,
-			KeyLength:       keyspace.Space{Prefix: k.Prefix, Length: k.Length, Check: k.Check}.KeyLength(),
-			HasLinks:        !k.Redeemable && !k.Standalone,
-			HasCodes:        k.Redeemable,
-			IsSuspended:     k.Suspension != "",
-			RedemptionsLost: k.RedemptionsLost,
-		})
-	}
-	return checklist.Steps(f), nil
+	return status.Steps, err
 }

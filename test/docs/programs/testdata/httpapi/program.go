@@ -41,7 +41,9 @@ func Example_embeddedNode() {
 	}
 	defer node.Close()
 
-	server, err := httpapi.New(httpapi.Config{Service: node, BaseURL: "https://s.example"})
+	// Local makes every caller on this machine an admin. Without it, callers need a token, and the node writes the
+	// first one to admin.token in its data directory.
+	server, err := httpapi.New(httpapi.Config{Service: node, BaseURL: "https://s.example", Local: true})
 	if err != nil {
 		log.Fatal(err)
 	}

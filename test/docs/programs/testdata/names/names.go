@@ -1,4 +1,4 @@
-// Package names uses each Go name that the manual of 0.14.0 shows, in a program or in its text.
+// Package names uses each Go name that the manual of 0.15.0 shows, in a program or in its text.
 package names
 
 import (
@@ -43,6 +43,7 @@ var (
 
 	_ *httpapi.Config
 	_ = httpapi.Config{}.BaseURL
+	_ = httpapi.Config{}.Local
 	_ = httpapi.Config{}.Open
 	_ = httpapi.Config{}.Service
 	_ = httpapi.New
@@ -52,6 +53,7 @@ var (
 	_ *httpapi.Service
 
 	_ = client.AllDomains
+	_ = client.BulkChange{}.SetOwner
 	_ *client.Client
 	_ = (*client.Client).Close
 	_ = (*client.Client).Codes
