@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/downtime"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -26,8 +27,27 @@ func KeepAliveAfter(maxDowntime int64) time.Duration { return downtime.KeepAlive
 // must not modify it.
 func (m *Machine) Pause() *pb.Pause { return m.published.Load().pause }
 
+// PauseOf is Pause if that concerns a key space, and otherwise nil. last is the row of its last tier.
+func (m *Machine) PauseOf(last *pb.Keyspace) *pb.Pause {
+	if !keytable.IsPausable(last) {
+		return nil
+	}
+	return m.Pause()
+}
+
 // ExplainPause says since when the cluster was down, and how an admin ends the pause.
 func ExplainPause(pause *pb.Pause) string { return downtime.Explain(pause) }
+
+// StampTerm returns the term of the last entry with a time that this process has applied, or 0.
+func (m *Machine) StampTerm() uint64 { return m.stampTerm.Load() }
+
+// stamp records the time of the current entry, if it has one.
+func (m *Machine) stamp(leader *pb.NewLeader) {
+	downtime.Stamp(&m.tx, leader)
+	if m.tx.Time != 0 {
+		m.stampTerm.Store(m.tx.Term)
+	}
+}
 
 // keepAlive counts an empty entry. A comparison of two logs leaves such entries out, because their
 // number only says how long a cluster was idle.

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -187,5 +188,58 @@ func TestEmptyEntriesWinNoSplitBrain(t *testing.T) {
 		_, _ = c.TryRun(c.Config("n1")) // it may be refused while it starts
 		c.WaitFatal(t, "n1", "a recovery has split the cluster")
 		harness.MustCreate(t, majority, harness.LinkTo("http://example.com/"))
+	})
+}
+
+// startWithClocks is startWithOrders with clocks that are off by the returned offset.
+func startWithClocks(t *testing.T, nodes int) (*harness.Cluster, *atomic.Int64) {
+	offset := new(atomic.Int64)
+	c := harness.Start(t, nodes, func(cfg *cluster.Config) {
+		cfg.MaxDowntime = maxDowntime
+		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+	})
+	c.WaitNewestCommands(t)
+	harness.MustCreateKeyspace(t, c.Node("n1"), sixDigits("orders"))
+	return c, offset
+}
+
+func TestP1_ALateClockAtBootHidesNoDowntime(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, offset := startWithClocks(t, 3)
+		all := c.Up()
+		for _, id := range all {
+			c.Kill(id)
+		}
+		time.Sleep(2 * maxDowntime)
+
+		// The nodes boot with yesterday's time, and NTP corrects it before they find each other.
+		offset.Store(int64(-24 * time.Hour))
+		for _, id := range all {
+			c.Isolate(id)
+			c.Restart(id)
+		}
+		offset.Store(0)
+		time.Sleep(maxDowntime)
+		c.Heal()
+
+		c.WaitReady(t)
+		check.ErrorIs(t, takeOrder(t, c.Node("n1"), ""), fsm.ErrKeyspaceSuspended)
+	})
+}
+
+// While a machine sleeps, its clock advances, but the uptime of its processes does not.
+func TestSuspendedMachinesAskNothing(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, offset := startWithClocks(t, 3)
+		for _, id := range c.Up() {
+			c.Isolate(id)
+		}
+		time.Sleep(maxDowntime / 2)
+		offset.Store(int64(8 * time.Hour))
+		c.Heal()
+
+		check.NoError(t, takeOrder(t, c.Node("n1"), ""))
 	})
 }

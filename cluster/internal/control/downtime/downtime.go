@@ -32,20 +32,23 @@ import (
 
 // Process describes this run of a node.
 type Process struct {
-	limit int64 // as in pb.NewLeader
-	now   func() time.Time
+	limit   int64 // as in pb.NewLeader
+	now     func() time.Time
+	started time.Time // only its monotonic reading is used, because the clock may be wrong at boot
 
-	started      time.Time // by the monotonic clock
-	startedByNow int64     // Unix milliseconds
+	machine   *fsm.Machine
+	firstTerm func() uint64
 }
 
-// NewProcess returns the Process of a node that is starting. A limit of 0 means never.
-func NewProcess(limit time.Duration, now func() time.Time) Process {
+// NewProcess returns the Process of a node that is starting. A limit of 0 means never. firstTerm returns the first
+// term in which this process has known a running leader, or 0.
+func NewProcess(limit time.Duration, now func() time.Time, machine *fsm.Machine, firstTerm func() uint64) Process {
 	p := Process{
-		limit:        limit.Milliseconds(),
-		now:          now,
-		started:      time.Now(),
-		startedByNow: now().UnixMilli(),
+		limit:     limit.Milliseconds(),
+		now:       now,
+		started:   time.Now(),
+		machine:   machine,
+		firstTerm: firstTerm,
 	}
 	if limit == 0 {
 		p.limit = fsm.NoMaxDowntime
@@ -56,16 +59,25 @@ func NewProcess(limit time.Duration, now func() time.Time) Process {
 // NewLeader returns the facts that a new leader puts into its first log entry: when its process started, and the
 // longest downtime that it accepts (--max-downtime).
 //
-// If the process was already running at the log's last timestamp, the cluster was not down, and the state machine
-// does not pause it. So reporting too late a start could cause a needless pause. NewLeader therefore determines the
-// start time in two ways, and takes the earlier result:
-//
-//   - The wall clock's reading when the process started. This is too late if the clock was ahead at that time.
-//   - The current time minus the process's uptime. This is too late if the machine was suspended, because the
-//     uptime does not count the suspension.
+// If the process was already running at the log's last stamp, the cluster was not down, and the state machine does
+// not pause it. The start is the current time minus the uptime. That is too late if the machine was suspended,
+// because the uptime does not count the suspension. So a process that has witnessed the last stamp reports no start.
 func (p Process) NewLeader() *pb.NewLeader {
-	byUptime := p.now().Add(-time.Since(p.started)).UnixMilli()
-	return &pb.NewLeader{Started: min(p.startedByNow, byUptime), MaxDowntime: p.limit}
+	leader := &pb.NewLeader{MaxDowntime: p.limit}
+	if !p.hasWitnessedLastStamp() {
+		leader.Started = p.now().Add(-time.Since(p.started)).UnixMilli()
+	}
+	return leader
+}
+
+// hasWitnessedLastStamp reports whether the leader that wrote the last stamp ran at the same time as this process.
+//
+// That the entry has arrived in this process does not prove it. The disk snapshots of a cluster differ by some
+// seconds, so after a rollback, a new leader sends yesterday's last entries to the others. But those entries belong
+// to an earlier term than that leader's.
+func (p Process) hasWitnessedLastStamp() bool {
+	first := p.firstTerm()
+	return first != 0 && p.machine.StampTerm() >= first
 }
 
 // Leader is the work of a node while it leads.

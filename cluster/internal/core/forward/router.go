@@ -68,6 +68,7 @@ type Router struct {
 
 	remote *remoteLeader // the last other node that led; only refresh uses it
 
+	firstTerm  atomic.Uint64 // see FirstTerm
 	changes    atomic.Uint64 // see Changes
 	unanswered atomic.Uint64 // see Unanswered
 }
@@ -133,6 +134,7 @@ func (r *Router) set(id, addr string, term uint64) {
 	ref := &Ref{ID: id, Addr: addr, Term: term, since: time.Now()}
 	if id != "" {
 		ref.Leader = r.leaderAt(id, addr)
+		r.firstTerm.CompareAndSwap(0, term)
 	}
 	ref.ctx, ref.cancel = context.WithCancel(r.ctx)
 
@@ -167,6 +169,10 @@ func (r *Router) countChange(ref *Ref) {
 		r.changes.Add(1)
 	}
 }
+
+// FirstTerm returns the first term in which this process has known a leader, or 0 if it has known none. The leaders
+// of all later terms were elected while this process ran.
+func (r *Router) FirstTerm() uint64 { return r.firstTerm.Load() }
 
 // Last returns the newest leader that this node has known, even if it knows none now.
 func (r *Router) Last() Ref { return *cmp.Or(r.lastKnown.Load(), r.current.Load()) }

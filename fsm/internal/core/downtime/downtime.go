@@ -15,7 +15,8 @@
 //
 //   - The time since the previous stamp exceeds both the new leader's limit and the previous leader's limit. A
 //     leader whose limit is [Never] begins no pause.
-//   - The new leader's process started after the previous stamp.
+//   - The new leader's process started after the previous stamp. The leader does not judge that by its clock at
+//     boot, which may have been wrong.
 //   - The cluster has a small key space, or one with vouchers.
 //
 // # Why a rollback is noticed

@@ -16,10 +16,13 @@ func RefusePaused(pause *pb.Pause, size uint64) *pb.Result {
 	return downtime.Refuse(pb.Code_KEYS_PAUSED, pause)
 }
 
+// IsPausable reports whether a pause concerns a key space. last is the row of its last tier.
+func IsPausable(last *pb.Keyspace) bool { return last.Redeemable || disaster.IsSmall(last) }
+
 // HasSmallOrRedeemable reports whether a pause would concern any key space.
 func (t *Tables) HasSmallOrRedeemable() bool {
 	for _, tiers := range t.byName {
-		if last := lastOf(tiers).row; last.Redeemable || disaster.IsSmall(last) {
+		if IsPausable(lastOf(tiers).row) {
 			return true
 		}
 	}
