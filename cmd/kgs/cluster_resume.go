@@ -109,11 +109,12 @@ func (r *resumption) declareRollback(ctx context.Context, s *remote.Session) err
 		return err
 	}
 
+	backup.UseCounters(ctx, s, resumed.Keyspaces)
 	defer status.PrintSteps(ctx, s)
 	return s.Out.Print(resumed, func(t *display.Table) {
 		t.Row("rollback", "declared")
-		for _, k := range resumed.Keyspaces {
-			t.Row("key space", fmt.Sprintf("%s, length %d: %s burned, %d left", k.Name, k.Length, display.Plural(k.Burned, "key"), k.Left))
+		for i, k := range resumed.Keyspaces {
+			t.RowIf(backup.IsLastTier(resumed.Keyspaces, i), "key space", fmt.Sprintf("%s, length %d: %s burned, %d left", k.Name, k.Length, display.Plural(k.Burned, "key"), k.Left))
 		}
 	})
 }

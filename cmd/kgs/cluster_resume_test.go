@@ -1,12 +1,16 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestResumeAfterALongDowntime(t *testing.T) {
@@ -36,6 +40,9 @@ func TestResumeAfterALongDowntime(t *testing.T) {
 		t.Errorf("the refusal has the advice for a disaster: %s", refused.Stderr)
 	}
 	run("keys take").Want(t, cli.ExitOK)
+	run("keyspace list").Want(t, cli.ExitOK, append(advice, "has paused orders and gifts:")...)
+	run("keyspace stats orders").Want(t, cli.ExitOK, "after a long downtime")
+	run("keys exclude --keyspace orders --resume "+clitest.WriteFile(t, "123456\n")).Want(t, cli.ExitLocal, append(advice, "orders stays paused")...)
 
 	// Without a terminal, only --yes answers the question.
 	run("cluster resume").Want(t, cli.ExitLocal, "was down from", "nothing was changed")
@@ -47,7 +54,15 @@ func TestResumeAfterALongDowntime(t *testing.T) {
 	run("keys take --keyspace orders").Want(t, cli.ExitOK)
 	run(redeem).Want(t, cli.ExitOK)
 
-	// A rollback needs no pause.
-	run("cluster resume --rolled-back --floor orders=900000 --yes").Want(t, cli.ExitOK, "orders, length 6: 9", "Next:", "kgs keyspace confirm")
+	// A rollback needs no pause. Excluded keys do not count as left.
+	var excluded strings.Builder
+	for key := range 1000 {
+		fmt.Fprintf(&excluded, "%06d\n", key)
+	}
+	run("keys exclude --keyspace orders "+clitest.WriteFile(t, excluded.String())).Want(t, cli.ExitOK)
+	declared := run("cluster resume --rolled-back --floor orders=900000 --yes").Want(t, cli.ExitOK, "orders, length 6: ", "Next:", "kgs keyspace confirm")
+	var orders client.Keyspace
+	check.NoError(t, json.Unmarshal([]byte(run("keyspace stats orders --json").Want(t, cli.ExitOK).Stdout), &orders))
+	check.Contains(t, declared.Stdout, fmt.Sprintf("burned, %d left", orders.Left))
 	run("keys take --keyspace orders").Want(t, cli.ExitServer, "kgs keys exclude")
 }

@@ -60,6 +60,7 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 
 	t.RowIf(k.Retired, "retired", "it issues no keys; its links and codes keep working")
 	t.RowIf(k.Suspension != "", "suspended", display.Cell{Text: suspendedText(k), Style: display.Bad})
+	t.RowIf(k.Pause != "", "paused", display.Cell{Text: "after a long downtime; see 'kgs help cluster resume'", Style: display.Bad})
 	t.RowIf(k.Standalone, "standalone", "its keys get no links, and are unique only within it")
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 	t.RowIf(k.WritersNeedReceipt, "receipt", "required from the role write for links under taken keys")

@@ -54,6 +54,7 @@ A pipe or a file gets plain numbers, and the columns of --wide without FORM.
 
 		// The voucher codes of a retired key space should still work, so this warning covers all.
 		s.WarnLostRedemptions(spaces)
+		s.WarnPaused(spaces...)
 		for _, k := range listed {
 			if !s.Out.JSON {
 				noteBounds(s.Stderr, k)

@@ -3277,6 +3277,7 @@ components:
         no_leading_zero: *noLeadingZero
         retired: *retired
         suspension: {type: string, description: 'Set while the key space issues no keys after a disaster. It is the id for `resume`.'}
+        pause: {type: string, description: 'Why the key space waits for an admin after a long downtime. Meanwhile it redeems no codes, and issues no keys if it has under ten billion.'}
         note: {type: string, description: 'Which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only in the response to a creation.'}
         examples: {type: array, items: {type: string}, description: 'A few keys of this form, which are not issued. Only in the response to a dry run.'}
         exists: {type: boolean, description: Whether the key space exists already. Only in the response to a dry run.}

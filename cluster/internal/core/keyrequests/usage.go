@@ -66,6 +66,8 @@ type KeyspaceStats struct {
 	NoLeadingZero      bool   // as in keyspace.Space
 	Retired            bool   // as in pb.Keyspace
 	Suspension         uint64 // as in pb.Keyspace
+	// Pause is the long downtime after which the key space issues no keys or redeems no codes, or nil.
+	Pause *pb.Pause
 	// Lengths lists the tiers, one for each key length, shortest first. All but the last are fully
 	// generated.
 	Lengths []LengthStats
@@ -140,6 +142,7 @@ func Usage(m *fsm.Machine, tiers []*pb.Keyspace, buffer keybuf.Stats, now time.T
 		s.Codes, _ = codes.Space()
 	}
 	s.Grows, s.GrowthBlocked = growth(m, newest)
+	s.Pause = m.PauseOf(newest)
 
 	tiers = withoutOldBuffer(tiers, m.AppliedTerm())
 	counts := fsm.CountKeys(tiers, unreported(tiers[0], buffer), now.UnixMilli())

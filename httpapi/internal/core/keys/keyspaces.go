@@ -168,6 +168,9 @@ func newKeyspaceJSON(stats cluster.KeyspaceStats) client.Keyspace {
 		GrowthBlocked:   stats.GrowthBlocked,
 	}
 
+	if stats.Pause != nil {
+		answer.Pause = fsm.ExplainPause(stats.Pause)
+	}
 	if stats.Codes != nil {
 		answer.Redeemable = true
 		answer.Codes = new(CountsJSON(stats.Codes.Counts))

@@ -33,6 +33,7 @@ const badgesOfWarnings = {
 // trouble returns ["bad" or "tight", a few words] if a key space needs attention. With "bad", requests fail now.
 export function trouble(k) {
   const names = warningsOf(k).map((w) => w.name);
+  if (k.pause && !k.retired) return ["bad", "Paused"];
   if (k.retired || names.length === 0) return null;
   if (k.left === 0 && !k.grows) return ["bad", "Empty"];
 

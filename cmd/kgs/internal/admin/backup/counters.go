@@ -12,18 +12,18 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// useCounters corrects the result of a restore, "done", before the command prints it. The result says how many keys are
-// burned (discarded) and how many are left. Both numbers would mislead the admin: "burned" includes keys that were
-// issued after the backup, and "left" includes keys that an admin has excluded from being issued. So useCounters
-// replaces both with the key space's current counters.
+// UseCounters corrects the result of a restore or a declared rollback before the command prints it. The result says how
+// many keys are burned (discarded) and how many are left. Both numbers would mislead the admin: "burned" includes keys
+// that were issued after the backup, and "left" includes keys that an admin has excluded from being issued. So
+// UseCounters replaces both with the key space's current counters.
 //
 // The counters are totals for a whole key space, but the result has one entry for each key length. Every entry gets the
 // totals, and the command prints only the last entry of each key space.
 //
-// JSON output stays as the API sent it. If the counters cannot be read, useCounters only warns, because the restore
+// JSON output stays as the API sent it. If the counters cannot be read, UseCounters only warns, because the command
 // itself succeeded.
-func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) {
-	if s.Out.JSON || len(done.Keyspaces) == 0 {
+func UseCounters(ctx context.Context, s *remote.Session, tiers []client.RestoredKeyspace) {
+	if s.Out.JSON || len(tiers) == 0 {
 		return
 	}
 
@@ -37,8 +37,8 @@ func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) 
 	}
 
 	for _, space := range spaces {
-		for i := range done.Keyspaces {
-			if k := &done.Keyspaces[i]; k.Name == space.Name {
+		for i := range tiers {
+			if k := &tiers[i]; k.Name == space.Name {
 				k.Burned = space.Burned
 				k.Left = space.Left
 			}
@@ -46,8 +46,8 @@ func useCounters(ctx context.Context, s *remote.Session, done *client.Restored) 
 	}
 }
 
-// isLastTier reports whether all[i] is the last tier of its key space.
-func isLastTier(all []client.RestoredKeyspace, i int) bool {
+// IsLastTier reports whether all[i] is the last tier of its key space.
+func IsLastTier(all []client.RestoredKeyspace, i int) bool {
 	return !slices.ContainsFunc(all[i+1:], func(k client.RestoredKeyspace) bool { return k.Name == all[i].Name })
 }
 

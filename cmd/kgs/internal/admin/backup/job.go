@@ -88,7 +88,7 @@ func showRestore(ctx context.Context, s *remote.Session, id string, wait bool) e
 func printRestoreJob(ctx context.Context, s *remote.Session, job client.RestoreJob) error {
 	if job.Result != nil {
 		printWarnings(s.Stderr, job.Result.Warnings)
-		useCounters(ctx, s, job.Result)
+		UseCounters(ctx, s, job.Result.Keyspaces)
 	}
 	err := s.Out.Print(job, func(t *display.Table) {
 		if job.ID != "" {

@@ -186,7 +186,7 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 		fmt.Fprintln(s.Stderr, adviceLostLinks)
 	}
 
-	useCounters(ctx, s, &done)
+	UseCounters(ctx, s, done.Keyspaces)
 	err = s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
 	printSteps(ctx, s, done)
 	return err
@@ -221,7 +221,7 @@ func restoredRows(t *display.Table, done client.Restored) {
 	t.Row("links", done.Links)
 	t.Row("links lost", done.LinksLost)
 	for i, k := range done.Keyspaces {
-		if !isLastTier(done.Keyspaces, i) {
+		if !IsLastTier(done.Keyspaces, i) {
 			continue
 		}
 

@@ -44,6 +44,8 @@ func (r *run) excludeAndResume(ctx context.Context) error {
 			"start again at the first step in 'kgs status'", r.space.Name))
 	case err != nil:
 		return fmt.Errorf("%w; %s may still be suspended, so run the command again", err, r.space.Name)
+	case after.Pause != "":
+		return cli.Local(fmt.Errorf("the keys are excluded and no suspension is left, but %s stays paused: %s", r.space.Name, after.Pause))
 	case r.space.Suspension == "":
 		fmt.Fprintf(r.session.Stderr, "note: %s was not suspended\n", r.space.Name)
 	default:

@@ -3,6 +3,7 @@ package remote
 import (
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -17,5 +18,21 @@ func (s *Session) WarnLostRedemptions(spaces []client.Keyspace) {
 		if k.RedemptionsLost {
 			fmt.Fprintf(s.Stderr, "warning: %s: %s\n", k.Name, LostRedemptions(k.Name))
 		}
+	}
+}
+
+// WarnPaused names the key spaces that wait for an admin after a long downtime.
+func (s *Session) WarnPaused(spaces ...client.Keyspace) {
+	var names []string
+	var reason string
+	for _, k := range spaces {
+		if k.Pause != "" && (!k.Retired || k.Redeemable) {
+			names = append(names, k.Name)
+			reason = k.Pause
+		}
+	}
+
+	if len(names) > 0 {
+		fmt.Fprintf(s.Stderr, "warning: kgs has paused %s: %s\n", display.Enumerate(names), display.Printable(reason))
 	}
 }
