@@ -49,6 +49,9 @@ func (n *Node) Start() {
 		"--http-addr", n.URL[strings.Index(n.URL, "://")+len("://"):], "--cluster-addr", n.Addr)
 	line = append(append(line, n.cluster.tlsArgs(n.ID)...), n.Args...)
 	line = append(line, n.authArgs()...)
+	if layout := n.cluster.layout; layout.Host == nil && !layout.TLS && !layout.Untrusted {
+		line = append(line, "--insecure")
+	}
 	if n.DebugAddr != "" {
 		line = append(line, "--debug-addr", n.DebugAddr)
 	}

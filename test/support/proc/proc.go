@@ -84,6 +84,8 @@ type Layout struct {
 	Uninitialized bool
 	// DefaultAuth leaves out --auth local, which a node otherwise gets if its arguments do not say who needs a token.
 	DefaultAuth bool
+	// Untrusted leaves out --insecure, with which nodes on loopback admit members although they have no TLS.
+	Untrusted bool
 	// Binary is used by the initial members; "" means the one built from this tree. Join uses the
 	// latter.
 	Binary string

@@ -34,6 +34,10 @@ func (c *Client) Add(ctx context.Context, r *clusterpb.JoinRequest) error {
 		return err
 	}
 
+	if err := c.Local.checkAdmission(r); err != nil {
+		return err
+	}
+
 	barred, err := c.Local.needsReadmission(ctx, r)
 	if barred {
 		err = c.Readmit(ctx, r.Id)
@@ -116,6 +120,9 @@ func (c *Client) changeAtLeader(ctx context.Context, attempt func(ctx context.Co
 // Join forwards a join to the leader, because the joining node may ask any member.
 func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error) {
 	if err := validateJoin(r); err != nil {
+		return nil, err
+	}
+	if err := c.Local.checkAdmission(r); err != nil {
 		return nil, err
 	}
 

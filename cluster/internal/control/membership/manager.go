@@ -63,6 +63,7 @@ type Lifecycle interface {
 // Config is what a Manager needs of its node.
 type Config struct {
 	Self, Address string // id and advertised cluster address
+	Disk          string // id of the data directory
 	Raft          Raft
 	Futures       *await.Futures
 	Machine       *fsm.Machine
@@ -73,6 +74,8 @@ type Config struct {
 
 	// RequiresTokens is set if the node's own settings require tokens, whatever the cluster has recorded.
 	RequiresTokens bool
+	// UntrustedPort is as in cluster.Config. IsOnlyFounder is set if the initial cluster lists only this node.
+	UntrustedPort, IsOnlyFounder bool
 
 	Leadership leadership.State
 	Proposer   propose.Submitter

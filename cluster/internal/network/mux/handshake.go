@@ -173,7 +173,11 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 
 	peer = identityOf(&hello)
 	addr := conn.RemoteAddr().String()
-	if err := m.checkCertificate(conn, peer); err != nil {
+	err = m.checkCertificate(conn, peer)
+	if err == nil && m.cfg.Admit != nil {
+		err = m.cfg.Admit(peer)
+	}
+	if err != nil {
 		refused := &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
 		return 0, peer, errors.Join(refused, writeMessage(conn, nil, &pb.Welcome{Refusal: refused.Reason}))
 	}

@@ -57,6 +57,9 @@ type Config struct {
 	Network   Dialer
 	Advertise string // its own address, host:port, for raft.StreamLayer.Addr
 	Self      func() Identity
+	// Admit returns why this node refuses a caller before it says who it is itself. Neither Check nor
+	// AfterHandshake then sees the caller. nil: it refuses nobody.
+	Admit func(peer Identity) error
 	// Check is called by both sides, and returns why this one refuses the other, or nil. It is
 	// called concurrently and must not block.
 	Check func(identity.Handshake) *identity.Refusal

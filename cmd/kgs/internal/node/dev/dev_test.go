@@ -24,7 +24,7 @@ var kgs = clitest.With(func() *cobra.Command { return NewCommand(&pflag.FlagSet{
 func TestDevLayout(t *testing.T) {
 	nodes := config{nodes: 2, httpPort: 8080, clusterPort: 9080, dataDir: "dir", auth: "on", memoryMiB: 1000}.layout()
 	got := strings.Join(nodes[1].args(), " ")
-	want := "serve --node-id n2 --data-dir dir/n2 --http-addr 127.0.0.1:8081 --cluster-addr 127.0.0.1:9081 --initial-cluster n1=127.0.0.1:9080,n2=127.0.0.1:9081 --memory-mib 500 --auto-init --auth on"
+	want := "serve --node-id n2 --data-dir dir/n2 --http-addr 127.0.0.1:8081 --cluster-addr 127.0.0.1:9081 --initial-cluster n1=127.0.0.1:9080,n2=127.0.0.1:9081 --memory-mib 500 --auto-init --auth on --insecure"
 	if got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}

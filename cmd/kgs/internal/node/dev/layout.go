@@ -47,6 +47,8 @@ func (n node) args() []string {
 	if n.certDir != "" {
 		args = append(args, "--tls-cert", certs.CertFile(n.certDir, n.id), "--tls-key", certs.KeyFile(n.certDir, n.id),
 			"--tls-ca", filepath.Join(n.certDir, certs.CAFile))
+	} else {
+		args = append(args, "--insecure") // a node may join a throwaway cluster on loopback
 	}
 	return args
 }

@@ -54,7 +54,8 @@ for every domain. The node then also listens on ports 443 and 80.
 Clients need tokens. If there is no admin token, the leader creates one, stores it in its
 DIR/admin.token, and shows it if stdout is a terminal. With --admin-token-file, the leader
 registers that token instead. Once all nodes have --auth on, the cluster records that it
-requires tokens, and keeps that rule until all nodes have --auth off.
+requires tokens, and keeps that rule until all nodes have --auth off. A node that requires
+tokens admits a new member only with TLS, or with --insecure.
 
 With --auth local, only clients on other machines or behind a proxy need a token. If the
 settings show that such clients reach the node, it does not start, unless the cluster has

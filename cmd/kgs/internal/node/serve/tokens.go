@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -62,8 +63,9 @@ func (f *nodeFlags) explainTokens(required bool, tokens []fsm.IdentifiedToken, l
 	if f.adminTokenFault != nil {
 		log.Warn("cannot use --admin-token-file; if the cluster has no admin token, the leader creates one", "reason", f.adminTokenFault)
 	}
-	if f.requiresTokens() && !f.tls.forCluster() {
-		log.Warn("tokens do not protect the cluster port: without TLS, anybody who can reach it can join a node and become an admin", "address", f.clusterAddr)
+	isPortClosed := !f.insecure && len(settings.SplitList(f.initialCluster)) == 1
+	if f.requiresTokens() && !f.tls.forCluster() && !isPortClosed {
+		log.Warn("tokens do not protect the cluster port: without TLS, anybody who can reach it can pose as a node and become an admin", "address", f.clusterAddr)
 	}
 	switch {
 	case f.auth == "on" && !required && len(tokens) > 0:
