@@ -229,7 +229,7 @@ func TestNoChangeOfLinks(t *testing.T) {
 // The first entry after an expired link is due deletes it.
 func TestTheBurialOfALinkIsAChange(t *testing.T) {
 	d := newDriver(t)
-	d.ok(keep(ShortestRetention, false))
+	d.ok(keep(DefaultRetention, false))
 	d.ok(cmd(&pb.CreateLink{Alias: "short", Ttl: minute, Link: &pb.Link{Url: "http://s/"}}))
 	watch, err := d.m.Watch(ChangeID{})
 	check.NoError(t, err)

@@ -273,7 +273,7 @@ func (l *large) entries() []largestEntry {
 			return one(cmd(&pb.SetClock{Time: now}))
 		}},
 		{"any, while links with 16 tags and records expire", func() []*pb.Command {
-			l.apply(keep(ShortestRetention, true))
+			l.apply(keep(DefaultRetention, true))
 			for range 3 {
 				l.apply(full(func() *pb.Command { return l.send(l.createLink(link())) })...)
 			}

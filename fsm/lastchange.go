@@ -19,7 +19,7 @@ func IsChange(cmd *pb.Command) bool {
 		*pb.Command_PutNode, *pb.Command_RemoveNode, *pb.Command_ReadmitNode, *pb.Command_ChangeCertificates, *pb.Command_RememberHost,
 		*pb.Command_Generate, *pb.Command_GrowKeyspace, *pb.Command_BuildIndex, *pb.Command_ExpireRecords, *pb.Command_KeepAlive,
 		*pb.Command_AddVisits, *pb.Command_RecordVisits, *pb.Command_FoldVisits, *pb.Command_RecordDelivery, *pb.Command_SweepWebhook,
-		*pb.Command_BeginRestore, *pb.Command_StageBackup, *pb.Command_AbortRestore:
+		*pb.Command_BeginRestore, *pb.Command_StageBackup, *pb.Command_AbortRestore, *pb.Command_ExpireLinks:
 		return false
 	}
 	return true

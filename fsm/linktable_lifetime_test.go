@@ -113,7 +113,7 @@ func TestALinkRedirectsWithinItsTimes(t *testing.T) {
 
 func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 	d := newDriver(t)
-	d.ok(keep(ShortestRetention, false))
+	d.ok(keep(DefaultRetention, false))
 	d.findURL("none") // creates the URL index
 	for i := range 30 {
 		d.ok(cmd(&pb.CreateLink{
@@ -148,7 +148,7 @@ func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 // Each entry deletes only a few expired links, so a large number of them does not block other commands.
 func TestBuryingIsSpreadOverEntries(t *testing.T) {
 	d := newDriver(t)
-	d.ok(keep(ShortestRetention, false))
+	d.ok(keep(DefaultRetention, false))
 	for i := range 100 {
 		d.ok(cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{Url: "u"}, Ttl: 1}))
 	}
@@ -163,7 +163,7 @@ func TestBuryingIsSpreadOverEntries(t *testing.T) {
 // back below that position to check this.
 func TestASweepPassesNoDeletedRows(t *testing.T) {
 	d := newDriver(t)
-	d.ok(keep(ShortestRetention, false))
+	d.ok(keep(DefaultRetention, false))
 	var commands []*pb.Command
 	for i := range 200 {
 		commands = append(commands, cmd(&pb.CreateLink{

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"math"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -24,8 +25,16 @@ func (w *world) withCampaigns(c *pb.Command) *pb.Command {
 	case c.GetPutDomain() != nil:
 		targets := []*string{nil, new(""), new("https://a.example/")}
 		c.GetPutDomain().ExpiredUrl, c.GetPutDomain().PausedUrl = pick(w, targets, "expired target"), pick(w, targets, "paused target")
+	case w.model.State.Version >= cmdset.LinkExpiry && w.chance(20, "expiry of links"):
+		if w.chance(3, "short retention") {
+			return keep(pick(w, []Retention{ShortestRetention - 1, ShortestRetention}, "kept"), w.chance(2, "force"))
+		}
+		return cmd(&pb.ExpireLinks{
+			Limit: pick(w, []uint32{0, 1, 2, math.MaxUint32}, "limit"),
+			DueBy: pick(w, []int64{0, -1, w.model.State.Clock, math.MaxInt64}, "due by"),
+		})
 	case w.chance(40, "retention"):
-		kept := pick(w, []Retention{0, ShortestRetention, ShortestRetention, 2 * ShortestRetention, LongestRetention + 1, KeptForever}, "kept")
+		kept := pick(w, []Retention{0, DefaultRetention, DefaultRetention, 2 * DefaultRetention, LongestRetention + 1, KeptForever}, "kept")
 		return keep(kept, w.chance(2, "force"))
 	}
 	return c
@@ -54,7 +63,7 @@ func TestExpiredLinksAreKeptAsLongAsTheClusterSays(t *testing.T) {
 	d.refused(pb.Code_INVALID, keep(ShortestRetention-1, true))
 	d.ok(limited("early", &pb.Link{ExpiresAt: d.now + minute}))
 	d.ok(limited("late", &pb.Link{ExpiresAt: d.now + 50*oneDay}))
-	d.ok(keep(2*ShortestRetention, false))
+	d.ok(keep(2*DefaultRetention, false))
 	d.pass(59)
 	check.False(t, d.isSwept("early"), "the link is swept")
 	d.pass(1)
@@ -66,15 +75,15 @@ func TestExpiredLinksAreKeptAsLongAsTheClusterSays(t *testing.T) {
 	d.pass(1000)
 	check.False(t, d.isSwept("late"), "the link is swept")
 	d.ok(keep(LongestRetention, false)) // shorter, but it deletes nothing
-	d.refused(pb.Code_LINKS_DUE, keep(ShortestRetention, false))
+	d.refused(pb.Code_LINKS_DUE, keep(DefaultRetention, false))
 	check.Equal(t, d.m.Retention(), LongestRetention)
-	d.ok(keep(ShortestRetention, true))
+	d.ok(keep(DefaultRetention, true))
 	check.True(t, d.isSwept("late"), "the link is swept")
 }
 
 func TestAnImportedLinkMayHaveExpiredWithinTheRetention(t *testing.T) {
 	d := newDriver(t)
-	d.ok(keep(ShortestRetention, false))
+	d.ok(keep(DefaultRetention, false))
 	d.pass(1000)
 	old := func() *pb.Command {
 		return imported("old", &pb.Link{ExpiresAt: d.now - 400*oneDay}, &pb.LinkHistory{CreatedAt: d.now - 500*oneDay})
@@ -92,7 +101,7 @@ func TestARestoreTakesTheLongerRetention(t *testing.T) {
 	d.pass(100)
 	long := d.backup()
 
-	d.ok(keep(ShortestRetention, true))
+	d.ok(keep(DefaultRetention, true))
 	d.restored(long, 0)
 	d.pass(1)
 	check.Equal(t, d.m.Retention(), KeptForever)
@@ -122,7 +131,7 @@ func TestAPausedLinkIsNeitherVisitedNorFound(t *testing.T) {
 
 func TestExpiredLinksAreKeptUntilAnAdminSetsARetention(t *testing.T) {
 	d := driverOf(t, cmdset.KeptByDefault-1)
-	check.Equal(t, d.m.Retention(), ShortestRetention)
+	check.Equal(t, d.m.Retention(), DefaultRetention)
 	d.ok(limited("sale", &pb.Link{ExpiresAt: d.now + minute}))
 
 	d.ok(raise(Version))
@@ -130,8 +139,8 @@ func TestExpiredLinksAreKeptUntilAnAdminSetsARetention(t *testing.T) {
 	check.Equal(t, d.m.Retention(), KeptForever)
 	check.False(t, d.isSwept("sale"), "the link is swept")
 
-	d.refused(pb.Code_LINKS_DUE, keep(ShortestRetention, false))
-	d.ok(keep(ShortestRetention, true))
+	d.refused(pb.Code_LINKS_DUE, keep(DefaultRetention, false))
+	d.ok(keep(DefaultRetention, true))
 	d.pass(1)
 	check.True(t, d.isSwept("sale"), "the link is swept")
 }
@@ -139,15 +148,42 @@ func TestExpiredLinksAreKeptUntilAnAdminSetsARetention(t *testing.T) {
 func TestARetentionThatAnAdminHasSetStays(t *testing.T) {
 	d := driverOf(t, cmdset.KeptByDefault-1)
 	unset := d.backup()
-	d.ok(keep(ShortestRetention, false))
+	d.ok(keep(DefaultRetention, false))
 	set := d.backup()
 
 	d.ok(raise(Version))
-	check.Equal(t, d.m.Retention(), ShortestRetention)
+	check.Equal(t, d.m.Retention(), DefaultRetention)
 	d.restored(unset, 0)
-	check.Equal(t, d.m.Retention(), ShortestRetention)
+	check.Equal(t, d.m.Retention(), DefaultRetention)
 
 	other := elsewhere(t)
 	other.restored(set, 1)
-	check.Equal(t, other.m.Retention(), ShortestRetention)
+	check.Equal(t, other.m.Retention(), DefaultRetention)
+}
+
+func TestOldCommandSetsKeepTheirThirtyDays(t *testing.T) {
+	d := driverOf(t, cmdset.KeptByDefault-1)
+	check.Equal(t, d.m.Retention(), Retention(30*oneDay))
+
+	d = driverOf(t, cmdset.ShortRetention-1)
+	d.refused(pb.Code_INVALID, keep(Retention(30*oneDay-1), true))
+	d.ok(raise(cmdset.ShortRetention))
+	d.ok(keep(Retention(oneDay), false))
+	check.Equal(t, Needs(keep(Retention(oneDay), false)), cmdset.ShortRetention)
+	check.Equal(t, Needs(keep(Retention(30*oneDay), false)), cmdset.Oldest)
+}
+
+func TestExpireLinksSkipsTheDelayOnlyUpToTheTimeOfItsEntry(t *testing.T) {
+	d := driverOf(t, Version)
+	d.ok(keep(ShortestRetention, false))
+	d.ok(cmd(&pb.CreateLink{Alias: "due", Link: &pb.Link{Url: "https://example.com/"}, Ttl: minute}))
+	d.ok(cmd(&pb.CreateLink{Alias: "kept", Link: &pb.Link{Url: "https://example.com/"}, Ttl: minute + 1}))
+
+	d.now += oneDay + minute
+	d.ok(cmd(&pb.ExpireLinks{Limit: 10}))
+	check.False(t, d.isSwept("due"), "the link is deleted without a delay")
+
+	d.ok(cmd(&pb.ExpireLinks{Limit: 10, DueBy: math.MaxInt64}))
+	check.True(t, d.isSwept("due"), "the due link is deleted")
+	check.False(t, d.isSwept("kept"), "the link is deleted early")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -43,6 +44,8 @@ func Work(cmd *pb.Command) int {
 		}
 	case *pb.Command_ExpireRecords:
 		return 1 + int(min(op.ExpireRecords.GetLimit(), dedup.MaxExpire))/8
+	case *pb.Command_ExpireLinks:
+		return 1 + 3*int(min(op.ExpireLinks.GetLimit(), linktable.MaxExpire))
 	case *pb.Command_BuildIndex:
 		return lists.BuildStep / 8
 	case *pb.Command_ChangeCertificates: // copies a map of all certificates
@@ -67,6 +70,11 @@ func Work(cmd *pb.Command) int {
 // Work is like the function [Work], but includes the updates of the list indexes and webhooks
 // that the cluster has. Any goroutine may call it.
 func (m *Machine) Work(cmd *pb.Command) int {
+	if op := cmd.GetExpireLinks(); op != nil {
+		deletion := &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{}}}
+		return 1 + m.Work(deletion)*int(min(op.Limit, linktable.MaxExpire))
+	}
+
 	like := likeAddVisits(cmd)
 	return Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8 + m.timelineWork(cmd)
 }

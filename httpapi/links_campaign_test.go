@@ -157,11 +157,11 @@ func TestSetRetention(t *testing.T) {
 		s := newServer(t, node)
 		set := func(text string) exchange { return send(t, s, "PUT", path, `{"keep_expired":"`+text+`"}`) }
 
-		for _, wrong := range []string{"29d", "30d1h", "40000d", "never", ""} {
-			set(wrong).wantProblem(400, "invalid_request", "30d")
+		for _, wrong := range []string{"0d", "23h", "30d1h", "40000d", "never", ""} {
+			set(wrong).wantProblem(400, "invalid_request", "from 1d")
 		}
 		wantUnasked(t, node)
-		for typed, want := range map[string]string{"30d": "30d", "744h": "31d", "52w": "364d", "forever": "forever"} {
+		for typed, want := range map[string]string{"1d": "1d", "744h": "31d", "52w": "364d", "forever": "forever"} {
 			set(typed).wantBody(`{"keep_expired":"` + want + `"}` + "\n")
 		}
 		node.err = fsm.ErrLinksDue

@@ -45,7 +45,7 @@ have already expired. If a shorter one would delete some at once, it needs --for
 		})),
 	}
 
-	cmd.Flags().StringVar(&set.KeepExpired, "set", "", "keep expired links for `DAYS`, such as 365d, or forever; at least 30d")
+	cmd.Flags().StringVar(&set.KeepExpired, "set", "", "keep expired links for `DAYS`, such as 365d, or forever; at least 1d")
 	cmd.Flags().BoolVar(&force, "force", false, "delete the links that expired longer ago")
 	return cmd
 }

@@ -374,7 +374,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -593,6 +593,7 @@ type Command struct {
 	//	*Command_KeepAlive
 	//	*Command_ResumeCluster
 	//	*Command_SetRetention
+	//	*Command_ExpireLinks
 	//	*Command_TakeCodes
 	//	*Command_ChangeCode
 	//	*Command_RevokeTake
@@ -1003,6 +1004,15 @@ func (x *Command) GetSetRetention() *SetRetention {
 	return nil
 }
 
+func (x *Command) GetExpireLinks() *ExpireLinks {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ExpireLinks); ok {
+			return x.ExpireLinks
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetTakeCodes() *TakeCodes {
 	if x != nil {
 		if x, ok := x.Op.(*Command_TakeCodes); ok {
@@ -1281,6 +1291,10 @@ type Command_SetRetention struct {
 	SetRetention *SetRetention `protobuf:"bytes,160,opt,name=set_retention,json=setRetention,proto3,oneof"`
 }
 
+type Command_ExpireLinks struct {
+	ExpireLinks *ExpireLinks `protobuf:"bytes,161,opt,name=expire_links,json=expireLinks,proto3,oneof"`
+}
+
 type Command_TakeCodes struct {
 	TakeCodes *TakeCodes `protobuf:"bytes,120,opt,name=take_codes,json=takeCodes,proto3,oneof"`
 }
@@ -1410,6 +1424,8 @@ func (*Command_KeepAlive) isCommand_Op() {}
 func (*Command_ResumeCluster) isCommand_Op() {}
 
 func (*Command_SetRetention) isCommand_Op() {}
+
+func (*Command_ExpireLinks) isCommand_Op() {}
 
 func (*Command_TakeCodes) isCommand_Op() {}
 
@@ -1605,6 +1621,62 @@ func (x *ExpireRecords) GetLimit() uint32 {
 	return 0
 }
 
+// ExpireLinks deletes the expired links whose retention is over, oldest first. Result.count is their number.
+type ExpireLinks struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many to delete at most, up to 1,024.
+	Limit uint32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The time by which the retention must be over, in Unix milliseconds. The time of the entry caps it. 0 means
+	// ClusterState.due_by, which is at least an hour old.
+	DueBy         int64 `protobuf:"varint,2,opt,name=due_by,json=dueBy,proto3" json:"due_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireLinks) Reset() {
+	*x = ExpireLinks{}
+	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireLinks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireLinks) ProtoMessage() {}
+
+func (x *ExpireLinks) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireLinks.ProtoReflect.Descriptor instead.
+func (*ExpireLinks) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ExpireLinks) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ExpireLinks) GetDueBy() int64 {
+	if x != nil {
+		return x.DueBy
+	}
+	return 0
+}
+
 // InitCluster is the first command of a cluster. Later ones have no effect.
 type InitCluster struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1621,7 +1693,7 @@ type InitCluster struct {
 
 func (x *InitCluster) Reset() {
 	*x = InitCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	mi := &file_fsm_pb_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1705,7 @@ func (x *InitCluster) String() string {
 func (*InitCluster) ProtoMessage() {}
 
 func (x *InitCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[6]
+	mi := &file_fsm_pb_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +1718,7 @@ func (x *InitCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitCluster.ProtoReflect.Descriptor instead.
 func (*InitCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *InitCluster) GetClusterId() string {
@@ -1686,7 +1758,7 @@ type Initialize struct {
 
 func (x *Initialize) Reset() {
 	*x = Initialize{}
-	mi := &file_fsm_pb_command_proto_msgTypes[7]
+	mi := &file_fsm_pb_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1698,7 +1770,7 @@ func (x *Initialize) String() string {
 func (*Initialize) ProtoMessage() {}
 
 func (x *Initialize) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[7]
+	mi := &file_fsm_pb_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1711,7 +1783,7 @@ func (x *Initialize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Initialize.ProtoReflect.Descriptor instead.
 func (*Initialize) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{8}
 }
 
 type PutNode struct {
@@ -1723,7 +1795,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[8]
+	mi := &file_fsm_pb_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1735,7 +1807,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[8]
+	mi := &file_fsm_pb_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1748,7 +1820,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PutNode) GetNode() *Node {
@@ -1769,7 +1841,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[9]
+	mi := &file_fsm_pb_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1853,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[9]
+	mi := &file_fsm_pb_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1866,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveNode) GetId() string {
@@ -1821,7 +1893,7 @@ type ReadmitNode struct {
 
 func (x *ReadmitNode) Reset() {
 	*x = ReadmitNode{}
-	mi := &file_fsm_pb_command_proto_msgTypes[10]
+	mi := &file_fsm_pb_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1833,7 +1905,7 @@ func (x *ReadmitNode) String() string {
 func (*ReadmitNode) ProtoMessage() {}
 
 func (x *ReadmitNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[10]
+	mi := &file_fsm_pb_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1846,7 +1918,7 @@ func (x *ReadmitNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitNode.ProtoReflect.Descriptor instead.
 func (*ReadmitNode) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReadmitNode) GetId() string {
@@ -1869,7 +1941,7 @@ type Generate struct {
 
 func (x *Generate) Reset() {
 	*x = Generate{}
-	mi := &file_fsm_pb_command_proto_msgTypes[11]
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1881,7 +1953,7 @@ func (x *Generate) String() string {
 func (*Generate) ProtoMessage() {}
 
 func (x *Generate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[11]
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1894,7 +1966,7 @@ func (x *Generate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generate.ProtoReflect.Descriptor instead.
 func (*Generate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Generate) GetKeyspace() string {
@@ -1945,7 +2017,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1957,7 +2029,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1970,7 +2042,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Lease) GetKeyspace() string {
@@ -2054,7 +2126,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2066,7 +2138,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2079,7 +2151,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Release) GetKeyspace() string {
@@ -2133,7 +2205,7 @@ type ReturnKeys struct {
 
 func (x *ReturnKeys) Reset() {
 	*x = ReturnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2217,7 @@ func (x *ReturnKeys) String() string {
 func (*ReturnKeys) ProtoMessage() {}
 
 func (x *ReturnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2230,7 @@ func (x *ReturnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnKeys.ProtoReflect.Descriptor instead.
 func (*ReturnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReturnKeys) GetReceipt() []byte {
@@ -2214,7 +2286,7 @@ type ExcludeKeys struct {
 
 func (x *ExcludeKeys) Reset() {
 	*x = ExcludeKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2226,7 +2298,7 @@ func (x *ExcludeKeys) String() string {
 func (*ExcludeKeys) ProtoMessage() {}
 
 func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2239,7 +2311,7 @@ func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExcludeKeys.ProtoReflect.Descriptor instead.
 func (*ExcludeKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ExcludeKeys) GetKeyspace() string {
@@ -2313,7 +2385,7 @@ type Excluded struct {
 
 func (x *Excluded) Reset() {
 	*x = Excluded{}
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2325,7 +2397,7 @@ func (x *Excluded) String() string {
 func (*Excluded) ProtoMessage() {}
 
 func (x *Excluded) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2338,7 +2410,7 @@ func (x *Excluded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Excluded.ProtoReflect.Descriptor instead.
 func (*Excluded) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Excluded) GetAdded() uint64 {
@@ -2430,7 +2502,7 @@ type CreateLink struct {
 
 func (x *CreateLink) Reset() {
 	*x = CreateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2442,7 +2514,7 @@ func (x *CreateLink) String() string {
 func (*CreateLink) ProtoMessage() {}
 
 func (x *CreateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2455,7 +2527,7 @@ func (x *CreateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLink.ProtoReflect.Descriptor instead.
 func (*CreateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CreateLink) GetAlias() string {
@@ -2584,7 +2656,7 @@ type LinkHistory struct {
 
 func (x *LinkHistory) Reset() {
 	*x = LinkHistory{}
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2596,7 +2668,7 @@ func (x *LinkHistory) String() string {
 func (*LinkHistory) ProtoMessage() {}
 
 func (x *LinkHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +2681,7 @@ func (x *LinkHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkHistory.ProtoReflect.Descriptor instead.
 func (*LinkHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *LinkHistory) GetCreatedAt() int64 {
@@ -2666,7 +2738,7 @@ type GeneratedKey struct {
 
 func (x *GeneratedKey) Reset() {
 	*x = GeneratedKey{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2678,7 +2750,7 @@ func (x *GeneratedKey) String() string {
 func (*GeneratedKey) ProtoMessage() {}
 
 func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2691,7 +2763,7 @@ func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GeneratedKey.ProtoReflect.Descriptor instead.
 func (*GeneratedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GeneratedKey) GetKey() string {
@@ -2756,7 +2828,7 @@ type UpdateLink struct {
 
 func (x *UpdateLink) Reset() {
 	*x = UpdateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2840,7 @@ func (x *UpdateLink) String() string {
 func (*UpdateLink) ProtoMessage() {}
 
 func (x *UpdateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2853,7 @@ func (x *UpdateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateLink.ProtoReflect.Descriptor instead.
 func (*UpdateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateLink) GetKey() string {
@@ -2937,7 +3009,7 @@ type VisitLink struct {
 
 func (x *VisitLink) Reset() {
 	*x = VisitLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2949,7 +3021,7 @@ func (x *VisitLink) String() string {
 func (*VisitLink) ProtoMessage() {}
 
 func (x *VisitLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2962,7 +3034,7 @@ func (x *VisitLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitLink.ProtoReflect.Descriptor instead.
 func (*VisitLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *VisitLink) GetKey() string {
@@ -2994,7 +3066,7 @@ type AddVisits struct {
 
 func (x *AddVisits) Reset() {
 	*x = AddVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3078,7 @@ func (x *AddVisits) String() string {
 func (*AddVisits) ProtoMessage() {}
 
 func (x *AddVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3091,7 @@ func (x *AddVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddVisits.ProtoReflect.Descriptor instead.
 func (*AddVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AddVisits) GetLinks() []*LinkVisits {
@@ -3057,7 +3129,7 @@ type DeleteVisits struct {
 
 func (x *DeleteVisits) Reset() {
 	*x = DeleteVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3069,7 +3141,7 @@ func (x *DeleteVisits) String() string {
 func (*DeleteVisits) ProtoMessage() {}
 
 func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3082,7 +3154,7 @@ func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteVisits.ProtoReflect.Descriptor instead.
 func (*DeleteVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteVisits) GetKey() string {
@@ -3116,7 +3188,7 @@ type LinkVisits struct {
 
 func (x *LinkVisits) Reset() {
 	*x = LinkVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3200,7 @@ func (x *LinkVisits) String() string {
 func (*LinkVisits) ProtoMessage() {}
 
 func (x *LinkVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3213,7 @@ func (x *LinkVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkVisits.ProtoReflect.Descriptor instead.
 func (*LinkVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LinkVisits) GetKey() string {
@@ -3170,7 +3242,7 @@ type DeleteLink struct {
 
 func (x *DeleteLink) Reset() {
 	*x = DeleteLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3182,7 +3254,7 @@ func (x *DeleteLink) String() string {
 func (*DeleteLink) ProtoMessage() {}
 
 func (x *DeleteLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3195,7 +3267,7 @@ func (x *DeleteLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLink.ProtoReflect.Descriptor instead.
 func (*DeleteLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteLink) GetKey() string {
@@ -3230,7 +3302,7 @@ type BuildIndex struct {
 
 func (x *BuildIndex) Reset() {
 	*x = BuildIndex{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +3314,7 @@ func (x *BuildIndex) String() string {
 func (*BuildIndex) ProtoMessage() {}
 
 func (x *BuildIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +3327,7 @@ func (x *BuildIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
 func (*BuildIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BuildIndex) GetIndex() uint32 {
@@ -3285,7 +3357,7 @@ type PutDomain struct {
 
 func (x *PutDomain) Reset() {
 	*x = PutDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3369,7 @@ func (x *PutDomain) String() string {
 func (*PutDomain) ProtoMessage() {}
 
 func (x *PutDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3382,7 @@ func (x *PutDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
 func (*PutDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutDomain) GetName() string {
@@ -3386,7 +3458,7 @@ type DeleteDomain struct {
 
 func (x *DeleteDomain) Reset() {
 	*x = DeleteDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3398,7 +3470,7 @@ func (x *DeleteDomain) String() string {
 func (*DeleteDomain) ProtoMessage() {}
 
 func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3411,7 +3483,7 @@ func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
 func (*DeleteDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteDomain) GetName() string {
@@ -3432,7 +3504,7 @@ type RememberHost struct {
 
 func (x *RememberHost) Reset() {
 	*x = RememberHost{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3444,7 +3516,7 @@ func (x *RememberHost) String() string {
 func (*RememberHost) ProtoMessage() {}
 
 func (x *RememberHost) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3457,7 +3529,7 @@ func (x *RememberHost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberHost.ProtoReflect.Descriptor instead.
 func (*RememberHost) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RememberHost) GetName() string {
@@ -3477,7 +3549,7 @@ type ForgetHost struct {
 
 func (x *ForgetHost) Reset() {
 	*x = ForgetHost{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3489,7 +3561,7 @@ func (x *ForgetHost) String() string {
 func (*ForgetHost) ProtoMessage() {}
 
 func (x *ForgetHost) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3502,7 +3574,7 @@ func (x *ForgetHost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetHost.ProtoReflect.Descriptor instead.
 func (*ForgetHost) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ForgetHost) GetName() string {
@@ -3528,7 +3600,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3540,7 +3612,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3553,7 +3625,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -3619,7 +3691,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3703,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3716,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -3750,7 +3822,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3762,7 +3834,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3775,7 +3847,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -3809,7 +3881,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3821,7 +3893,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3834,7 +3906,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -3871,7 +3943,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3955,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +3968,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -4019,7 +4091,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4103,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4116,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -4123,7 +4195,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4207,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4220,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -4193,7 +4265,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4205,7 +4277,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4218,7 +4290,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CreateToken) GetId() string {
@@ -4314,7 +4386,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4326,7 +4398,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4339,7 +4411,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -4374,7 +4446,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4386,7 +4458,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4399,7 +4471,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -4474,7 +4546,7 @@ type KeepAlive struct {
 
 func (x *KeepAlive) Reset() {
 	*x = KeepAlive{}
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4486,7 +4558,7 @@ func (x *KeepAlive) String() string {
 func (*KeepAlive) ProtoMessage() {}
 
 func (x *KeepAlive) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4499,7 +4571,7 @@ func (x *KeepAlive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepAlive.ProtoReflect.Descriptor instead.
 func (*KeepAlive) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
 }
 
 // ResumeCluster is an admin's answer to a long downtime, and ends ClusterState.pause. Result.count is 1 if there
@@ -4519,7 +4591,7 @@ type ResumeCluster struct {
 
 func (x *ResumeCluster) Reset() {
 	*x = ResumeCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4531,7 +4603,7 @@ func (x *ResumeCluster) String() string {
 func (*ResumeCluster) ProtoMessage() {}
 
 func (x *ResumeCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4544,7 +4616,7 @@ func (x *ResumeCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeCluster.ProtoReflect.Descriptor instead.
 func (*ResumeCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ResumeCluster) GetRolledBack() bool {
@@ -4589,7 +4661,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4601,7 +4673,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4614,7 +4686,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -4642,7 +4714,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4654,7 +4726,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[44]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4667,7 +4739,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4687,7 +4759,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4699,7 +4771,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[45]
+	mi := &file_fsm_pb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4712,7 +4784,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -4738,7 +4810,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4750,7 +4822,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[46]
+	mi := &file_fsm_pb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4763,7 +4835,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -4793,7 +4865,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4805,7 +4877,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[47]
+	mi := &file_fsm_pb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4818,7 +4890,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -4860,7 +4932,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[48]
+	mi := &file_fsm_pb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4872,7 +4944,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[48]
+	mi := &file_fsm_pb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4885,7 +4957,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{48}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -4968,7 +5040,7 @@ type ConfirmKeyspaces struct {
 
 func (x *ConfirmKeyspaces) Reset() {
 	*x = ConfirmKeyspaces{}
-	mi := &file_fsm_pb_command_proto_msgTypes[49]
+	mi := &file_fsm_pb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4980,7 +5052,7 @@ func (x *ConfirmKeyspaces) String() string {
 func (*ConfirmKeyspaces) ProtoMessage() {}
 
 func (x *ConfirmKeyspaces) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[49]
+	mi := &file_fsm_pb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4993,7 +5065,7 @@ func (x *ConfirmKeyspaces) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmKeyspaces.ProtoReflect.Descriptor instead.
 func (*ConfirmKeyspaces) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{49}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{50}
 }
 
 // BurnKeys adds reported keys (see ForeignKeys) to the table foreign_keys, and burns those of their positions
@@ -5009,7 +5081,7 @@ type BurnKeys struct {
 
 func (x *BurnKeys) Reset() {
 	*x = BurnKeys{}
-	mi := &file_fsm_pb_command_proto_msgTypes[50]
+	mi := &file_fsm_pb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5093,7 @@ func (x *BurnKeys) String() string {
 func (*BurnKeys) ProtoMessage() {}
 
 func (x *BurnKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[50]
+	mi := &file_fsm_pb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5034,7 +5106,7 @@ func (x *BurnKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnKeys.ProtoReflect.Descriptor instead.
 func (*BurnKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{50}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BurnKeys) GetLengths() []*ForeignKeys {
@@ -5065,7 +5137,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[51]
+	mi := &file_fsm_pb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5077,7 +5149,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[51]
+	mi := &file_fsm_pb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5090,7 +5162,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{51}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -5176,7 +5248,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[52]
+	mi := &file_fsm_pb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5188,7 +5260,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[52]
+	mi := &file_fsm_pb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5201,7 +5273,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{52}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Result) GetCode() Code {
@@ -5389,7 +5461,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[53]
+	mi := &file_fsm_pb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5401,7 +5473,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[53]
+	mi := &file_fsm_pb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5414,7 +5486,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{53}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -5473,7 +5545,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[54]
+	mi := &file_fsm_pb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5485,7 +5557,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[54]
+	mi := &file_fsm_pb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5498,7 +5570,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{54}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -5564,7 +5636,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"new_leader\x18\xaf\x01 \x01(\v2\x15.kgs.fsm.v1.NewLeaderR\tnewLeader\"H\n" +
 	"\tNewLeader\x12\x18\n" +
 	"\astarted\x18\x01 \x01(\x03R\astarted\x12!\n" +
-	"\fmax_downtime\x18\x02 \x01(\x03R\vmaxDowntime\"\xe9\x19\n" +
+	"\fmax_downtime\x18\x02 \x01(\x03R\vmaxDowntime\"\xa8\x1a\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -5617,7 +5689,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"keep_alive\x18\xaf\x01 \x01(\v2\x15.kgs.fsm.v1.KeepAliveH\x00R\tkeepAlive\x12C\n" +
 	"\x0eresume_cluster\x18\xb0\x01 \x01(\v2\x19.kgs.fsm.v1.ResumeClusterH\x00R\rresumeCluster\x12@\n" +
-	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x126\n" +
+	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x12=\n" +
+	"\fexpire_links\x18\xa1\x01 \x01(\v2\x17.kgs.fsm.v1.ExpireLinksH\x00R\vexpireLinks\x126\n" +
 	"\n" +
 	"take_codes\x18x \x01(\v2\x15.kgs.fsm.v1.TakeCodesH\x00R\ttakeCodes\x129\n" +
 	"\vchange_code\x18y \x01(\v2\x16.kgs.fsm.v1.ChangeCodeH\x00R\n" +
@@ -5649,7 +5722,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12 \n" +
 	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\"%\n" +
 	"\rExpireRecords\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\rR\x05limit\"\xad\x01\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\":\n" +
+	"\vExpireLinks\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\x12\x15\n" +
+	"\x06due_by\x18\x02 \x01(\x03R\x05dueBy\"\xad\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -6122,7 +6198,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                  // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -6132,181 +6208,183 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*RequestID)(nil),          // 5: kgs.fsm.v1.RequestID
 	(*IdempotencyKey)(nil),     // 6: kgs.fsm.v1.IdempotencyKey
 	(*ExpireRecords)(nil),      // 7: kgs.fsm.v1.ExpireRecords
-	(*InitCluster)(nil),        // 8: kgs.fsm.v1.InitCluster
-	(*Initialize)(nil),         // 9: kgs.fsm.v1.Initialize
-	(*PutNode)(nil),            // 10: kgs.fsm.v1.PutNode
-	(*RemoveNode)(nil),         // 11: kgs.fsm.v1.RemoveNode
-	(*ReadmitNode)(nil),        // 12: kgs.fsm.v1.ReadmitNode
-	(*Generate)(nil),           // 13: kgs.fsm.v1.Generate
-	(*Lease)(nil),              // 14: kgs.fsm.v1.Lease
-	(*Release)(nil),            // 15: kgs.fsm.v1.Release
-	(*ReturnKeys)(nil),         // 16: kgs.fsm.v1.ReturnKeys
-	(*ExcludeKeys)(nil),        // 17: kgs.fsm.v1.ExcludeKeys
-	(*Excluded)(nil),           // 18: kgs.fsm.v1.Excluded
-	(*CreateLink)(nil),         // 19: kgs.fsm.v1.CreateLink
-	(*LinkHistory)(nil),        // 20: kgs.fsm.v1.LinkHistory
-	(*GeneratedKey)(nil),       // 21: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),         // 22: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),          // 23: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),          // 24: kgs.fsm.v1.AddVisits
-	(*DeleteVisits)(nil),       // 25: kgs.fsm.v1.DeleteVisits
-	(*LinkVisits)(nil),         // 26: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),         // 27: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),         // 28: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),          // 29: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),       // 30: kgs.fsm.v1.DeleteDomain
-	(*RememberHost)(nil),       // 31: kgs.fsm.v1.RememberHost
-	(*ForgetHost)(nil),         // 32: kgs.fsm.v1.ForgetHost
-	(*StageBackup)(nil),        // 33: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),       // 34: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),       // 35: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),        // 36: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),         // 37: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),      // 38: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),              // 39: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),        // 40: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),        // 41: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),     // 42: kgs.fsm.v1.RecoverCluster
-	(*KeepAlive)(nil),          // 43: kgs.fsm.v1.KeepAlive
-	(*ResumeCluster)(nil),      // 44: kgs.fsm.v1.ResumeCluster
-	(*CreateKeyspace)(nil),     // 45: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),       // 46: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),      // 47: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),           // 48: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),       // 49: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),     // 50: kgs.fsm.v1.UpdateKeyspace
-	(*ConfirmKeyspaces)(nil),   // 51: kgs.fsm.v1.ConfirmKeyspaces
-	(*BurnKeys)(nil),           // 52: kgs.fsm.v1.BurnKeys
-	(*Grant)(nil),              // 53: kgs.fsm.v1.Grant
-	(*Result)(nil),             // 54: kgs.fsm.v1.Result
-	(*Restored)(nil),           // 55: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil),   // 56: kgs.fsm.v1.RestoredKeyspace
-	nil,                        // 57: kgs.fsm.v1.Result.BurnedEntry
-	nil,                        // 58: kgs.fsm.v1.Result.WaitingEntry
-	(*RecordVisits)(nil),       // 59: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),         // 60: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),       // 61: kgs.fsm.v1.SetRetention
-	(*TakeCodes)(nil),          // 62: kgs.fsm.v1.TakeCodes
-	(*ChangeCode)(nil),         // 63: kgs.fsm.v1.ChangeCode
-	(*RevokeTake)(nil),         // 64: kgs.fsm.v1.RevokeTake
-	(*UpdateTake)(nil),         // 65: kgs.fsm.v1.UpdateTake
-	(*ChangeCertificates)(nil), // 66: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 67: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 68: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 69: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 70: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 71: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 72: kgs.fsm.v1.Node
-	(*Link)(nil),               // 73: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 74: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 75: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 76: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 77: kgs.fsm.v1.Role
-	(*ForeignKeys)(nil),        // 78: kgs.fsm.v1.ForeignKeys
-	(*Token)(nil),              // 79: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 80: kgs.fsm.v1.Domain
-	(*CodeChange)(nil),         // 81: kgs.fsm.v1.CodeChange
-	(*Webhook)(nil),            // 82: kgs.fsm.v1.Webhook
+	(*ExpireLinks)(nil),        // 8: kgs.fsm.v1.ExpireLinks
+	(*InitCluster)(nil),        // 9: kgs.fsm.v1.InitCluster
+	(*Initialize)(nil),         // 10: kgs.fsm.v1.Initialize
+	(*PutNode)(nil),            // 11: kgs.fsm.v1.PutNode
+	(*RemoveNode)(nil),         // 12: kgs.fsm.v1.RemoveNode
+	(*ReadmitNode)(nil),        // 13: kgs.fsm.v1.ReadmitNode
+	(*Generate)(nil),           // 14: kgs.fsm.v1.Generate
+	(*Lease)(nil),              // 15: kgs.fsm.v1.Lease
+	(*Release)(nil),            // 16: kgs.fsm.v1.Release
+	(*ReturnKeys)(nil),         // 17: kgs.fsm.v1.ReturnKeys
+	(*ExcludeKeys)(nil),        // 18: kgs.fsm.v1.ExcludeKeys
+	(*Excluded)(nil),           // 19: kgs.fsm.v1.Excluded
+	(*CreateLink)(nil),         // 20: kgs.fsm.v1.CreateLink
+	(*LinkHistory)(nil),        // 21: kgs.fsm.v1.LinkHistory
+	(*GeneratedKey)(nil),       // 22: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),         // 23: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),          // 24: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),          // 25: kgs.fsm.v1.AddVisits
+	(*DeleteVisits)(nil),       // 26: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),         // 27: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),         // 28: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),         // 29: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),          // 30: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),       // 31: kgs.fsm.v1.DeleteDomain
+	(*RememberHost)(nil),       // 32: kgs.fsm.v1.RememberHost
+	(*ForgetHost)(nil),         // 33: kgs.fsm.v1.ForgetHost
+	(*StageBackup)(nil),        // 34: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),       // 35: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),       // 36: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),        // 37: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),         // 38: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),      // 39: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),              // 40: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),        // 41: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),        // 42: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),     // 43: kgs.fsm.v1.RecoverCluster
+	(*KeepAlive)(nil),          // 44: kgs.fsm.v1.KeepAlive
+	(*ResumeCluster)(nil),      // 45: kgs.fsm.v1.ResumeCluster
+	(*CreateKeyspace)(nil),     // 46: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),       // 47: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),      // 48: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),           // 49: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),       // 50: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),     // 51: kgs.fsm.v1.UpdateKeyspace
+	(*ConfirmKeyspaces)(nil),   // 52: kgs.fsm.v1.ConfirmKeyspaces
+	(*BurnKeys)(nil),           // 53: kgs.fsm.v1.BurnKeys
+	(*Grant)(nil),              // 54: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 55: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 56: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 57: kgs.fsm.v1.RestoredKeyspace
+	nil,                        // 58: kgs.fsm.v1.Result.BurnedEntry
+	nil,                        // 59: kgs.fsm.v1.Result.WaitingEntry
+	(*RecordVisits)(nil),       // 60: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 61: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 62: kgs.fsm.v1.SetRetention
+	(*TakeCodes)(nil),          // 63: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 64: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 65: kgs.fsm.v1.RevokeTake
+	(*UpdateTake)(nil),         // 66: kgs.fsm.v1.UpdateTake
+	(*ChangeCertificates)(nil), // 67: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 68: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 69: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 70: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 71: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 72: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 73: kgs.fsm.v1.Node
+	(*Link)(nil),               // 74: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 75: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 76: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 77: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 78: kgs.fsm.v1.Role
+	(*ForeignKeys)(nil),        // 79: kgs.fsm.v1.ForeignKeys
+	(*Token)(nil),              // 80: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 81: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 82: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 83: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	4,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
 	3,  // 1: kgs.fsm.v1.Entry.new_leader:type_name -> kgs.fsm.v1.NewLeader
 	5,  // 2: kgs.fsm.v1.Command.request:type_name -> kgs.fsm.v1.RequestID
 	6,  // 3: kgs.fsm.v1.Command.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	8,  // 4: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
-	10, // 5: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
-	11, // 6: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
-	13, // 7: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
-	14, // 8: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
-	15, // 9: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
-	16, // 10: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
-	19, // 11: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
-	22, // 12: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	27, // 13: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	33, // 14: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	38, // 15: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	34, // 16: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	35, // 17: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	40, // 18: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	41, // 19: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	42, // 20: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	45, // 21: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	49, // 22: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	50, // 23: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
-	17, // 24: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
-	52, // 25: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
-	51, // 26: kgs.fsm.v1.Command.confirm_keyspaces:type_name -> kgs.fsm.v1.ConfirmKeyspaces
-	23, // 27: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	24, // 28: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	25, // 29: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	59, // 30: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	60, // 31: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
-	46, // 32: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	48, // 33: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	47, // 34: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	12, // 35: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	9,  // 4: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
+	11, // 5: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
+	12, // 6: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
+	14, // 7: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
+	15, // 8: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
+	16, // 9: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
+	17, // 10: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
+	20, // 11: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
+	23, // 12: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
+	28, // 13: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	34, // 14: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	39, // 15: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	35, // 16: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	36, // 17: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	41, // 18: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	42, // 19: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	43, // 20: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	46, // 21: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	50, // 22: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	51, // 23: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	18, // 24: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
+	53, // 25: kgs.fsm.v1.Command.burn_keys:type_name -> kgs.fsm.v1.BurnKeys
+	52, // 26: kgs.fsm.v1.Command.confirm_keyspaces:type_name -> kgs.fsm.v1.ConfirmKeyspaces
+	24, // 27: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	25, // 28: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	26, // 29: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	60, // 30: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	61, // 31: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	47, // 32: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	49, // 33: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	48, // 34: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	13, // 35: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
 	7,  // 36: kgs.fsm.v1.Command.expire_records:type_name -> kgs.fsm.v1.ExpireRecords
-	9,  // 37: kgs.fsm.v1.Command.initialize:type_name -> kgs.fsm.v1.Initialize
-	43, // 38: kgs.fsm.v1.Command.keep_alive:type_name -> kgs.fsm.v1.KeepAlive
-	44, // 39: kgs.fsm.v1.Command.resume_cluster:type_name -> kgs.fsm.v1.ResumeCluster
-	61, // 40: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	62, // 41: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
-	63, // 42: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
-	64, // 43: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
-	65, // 44: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
-	29, // 45: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	30, // 46: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	31, // 47: kgs.fsm.v1.Command.remember_host:type_name -> kgs.fsm.v1.RememberHost
-	32, // 48: kgs.fsm.v1.Command.forget_host:type_name -> kgs.fsm.v1.ForgetHost
-	66, // 49: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
-	28, // 50: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	67, // 51: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	68, // 52: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	69, // 53: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	70, // 54: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	71, // 55: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	72, // 56: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	53, // 57: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	21, // 58: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	73, // 59: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	20, // 60: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	74, // 61: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	26, // 62: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	26, // 63: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	75, // 64: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	76, // 65: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	39, // 66: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 67: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	37, // 68: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	34, // 69: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	6,  // 70: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	55, // 71: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 72: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	39, // 73: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	77, // 74: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	72, // 75: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	39, // 76: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	39, // 77: kgs.fsm.v1.ResumeCluster.floors:type_name -> kgs.fsm.v1.Floor
-	71, // 78: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	78, // 79: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
-	0,  // 80: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	73, // 81: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	53, // 82: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	55, // 83: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	79, // 84: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	80, // 85: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	71, // 86: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	81, // 87: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
-	18, // 88: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
-	57, // 89: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
-	58, // 90: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
-	82, // 91: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	56, // 92: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	93, // [93:93] is the sub-list for method output_type
-	93, // [93:93] is the sub-list for method input_type
-	93, // [93:93] is the sub-list for extension type_name
-	93, // [93:93] is the sub-list for extension extendee
-	0,  // [0:93] is the sub-list for field type_name
+	10, // 37: kgs.fsm.v1.Command.initialize:type_name -> kgs.fsm.v1.Initialize
+	44, // 38: kgs.fsm.v1.Command.keep_alive:type_name -> kgs.fsm.v1.KeepAlive
+	45, // 39: kgs.fsm.v1.Command.resume_cluster:type_name -> kgs.fsm.v1.ResumeCluster
+	62, // 40: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	8,  // 41: kgs.fsm.v1.Command.expire_links:type_name -> kgs.fsm.v1.ExpireLinks
+	63, // 42: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	64, // 43: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	65, // 44: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	66, // 45: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
+	30, // 46: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	31, // 47: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	32, // 48: kgs.fsm.v1.Command.remember_host:type_name -> kgs.fsm.v1.RememberHost
+	33, // 49: kgs.fsm.v1.Command.forget_host:type_name -> kgs.fsm.v1.ForgetHost
+	67, // 50: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	29, // 51: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	68, // 52: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	69, // 53: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	70, // 54: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	71, // 55: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	72, // 56: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	73, // 57: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	54, // 58: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	22, // 59: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	74, // 60: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	21, // 61: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	75, // 62: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	27, // 63: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	27, // 64: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	76, // 65: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	77, // 66: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	40, // 67: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 68: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	38, // 69: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	35, // 70: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	6,  // 71: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	56, // 72: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 73: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	40, // 74: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	78, // 75: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	73, // 76: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	40, // 77: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	40, // 78: kgs.fsm.v1.ResumeCluster.floors:type_name -> kgs.fsm.v1.Floor
+	72, // 79: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	79, // 80: kgs.fsm.v1.BurnKeys.lengths:type_name -> kgs.fsm.v1.ForeignKeys
+	0,  // 81: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	74, // 82: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	54, // 83: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	56, // 84: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	80, // 85: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	81, // 86: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	72, // 87: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	82, // 88: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	19, // 89: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
+	58, // 90: kgs.fsm.v1.Result.burned:type_name -> kgs.fsm.v1.Result.BurnedEntry
+	59, // 91: kgs.fsm.v1.Result.waiting:type_name -> kgs.fsm.v1.Result.WaitingEntry
+	83, // 92: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	57, // 93: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	94, // [94:94] is the sub-list for method output_type
+	94, // [94:94] is the sub-list for method input_type
+	94, // [94:94] is the sub-list for extension type_name
+	94, // [94:94] is the sub-list for extension extendee
+	0,  // [0:94] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -6358,6 +6436,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_KeepAlive)(nil),
 		(*Command_ResumeCluster)(nil),
 		(*Command_SetRetention)(nil),
+		(*Command_ExpireLinks)(nil),
 		(*Command_TakeCodes)(nil),
 		(*Command_ChangeCode)(nil),
 		(*Command_RevokeTake)(nil),
@@ -6373,17 +6452,17 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RecordDelivery)(nil),
 		(*Command_SweepWebhook)(nil),
 	}
-	file_fsm_pb_command_proto_msgTypes[20].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[25].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[27].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[48].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[21].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[26].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[28].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[49].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   57,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -11,7 +11,7 @@ const KeepForever = "forever"
 // Retention says how long a cluster keeps a link after it has expired. Then it deletes the link
 // with its statistics.
 type Retention struct {
-	// KeepExpired is a number of whole days from "30d" to "36500d", or KeepForever, which is the default.
+	// KeepExpired is a number of whole days from "1d" to "36500d", or KeepForever, which is the default.
 	KeepExpired string `json:"keep_expired"`
 }
 

@@ -326,8 +326,8 @@ func (m *Model) visitLink(key, passwordHash string) *pb.Result {
 }
 
 // sweepLinks deletes links that are no longer kept, in the order of their expiry.
-func (m *Model) sweepLinks(limit int) {
-	before := m.dueBy() - m.kept()
+func (m *Model) sweepLinks(by int64, limit int) (deleted int) {
+	before := by - m.kept()
 	type due struct {
 		at  int64
 		key string
@@ -344,6 +344,7 @@ func (m *Model) sweepLinks(limit int) {
 		m.deleteLink(d.key)
 		m.Links[d.key].ExpiresAt = d.at
 	}
+	return min(limit, len(dues))
 }
 
 func (m *Model) checkAlias(domain, written, key string) pb.Code {

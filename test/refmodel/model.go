@@ -109,7 +109,7 @@ func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
 	m.sweepRecords(m.sweepBy(), 2*len(e.Commands)+8)
 	m.sweepStaged()
 	if m.restored == nil {
-		m.sweepLinks(2*len(e.Commands) + 8)
+		m.sweepLinks(m.dueBy(), 2*len(e.Commands)+8)
 	}
 
 	m.State.IdempotencyRecords = uint64(len(m.Records))
@@ -183,6 +183,8 @@ func (m *Model) dispatch(c *pb.Command) *pb.Result {
 		return m.updateKeyspace(op.UpdateKeyspace)
 	case *pb.Command_SetRetention:
 		return m.setRetention(op.SetRetention)
+	case *pb.Command_ExpireLinks:
+		return m.expireLinks(op.ExpireLinks)
 	case *pb.Command_SetClock:
 		return m.setClock(op.SetClock)
 	case *pb.Command_ExpireRecords:

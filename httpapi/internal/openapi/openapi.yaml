@@ -2865,7 +2865,7 @@ components:
       type: object
       required: [keep_expired]
       properties:
-        keep_expired: &keepExpired {type: string, description: 'Whole days from `30d` to `36500d`; or `forever`, the default.'}
+        keep_expired: &keepExpired {type: string, description: 'Whole days from `1d` to `36500d`; or `forever`, the default.'}
     SetRetention:
       type: object
       required: [keep_expired]

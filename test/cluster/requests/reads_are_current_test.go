@@ -228,7 +228,7 @@ func TestP6_ALocalReadFindsARestoredLink(t *testing.T) {
 		leader := c.WaitLeader()
 		behind := c.Node(c.Followers(leader)[0])
 		check.AwaitTrue(t, "the cluster is upgraded", func() bool { return behind.Machine().Version() == fsm.Version })
-		check.NoError(t, c.Node(leader).SetRetention(harness.Patient(t), &pb.SetRetention{ExpiredKept: int64(fsm.ShortestRetention)}, nil).Err)
+		check.NoError(t, c.Node(leader).SetRetention(harness.Patient(t), &pb.SetRetention{ExpiredKept: int64(fsm.DefaultRetention)}, nil).Err)
 
 		for _, alias := range []string{"back", "gone"} {
 			almostDue := time.Now().Add(time.Second - fsm.ExpiredKept).UnixMilli()

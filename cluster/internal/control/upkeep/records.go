@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// expiryTick is how often the leader looks for expired records.
+	// expiryTick is how often the leader looks for expired records and links.
 	expiryTick = time.Minute
 	// expiryStep is the number of records in one command. Deleting them takes about as long as a
 	// sync of the log, so a write that has to wait for a step hardly notices.
@@ -31,9 +31,15 @@ func (t *Tasks) ExpireRecords(ctx context.Context) {
 	}
 }
 
+// mayExpire is false during a restore, which keeps the key of each changed row in memory, and starts over if they
+// are too many.
+func (t *Tasks) mayExpire() bool {
+	job, _ := t.Machine.RunningRestore()
+	return !job.Running() && !t.Leadership.Paused()
+}
+
 func (t *Tasks) shouldExpire() bool {
-	// A restore keeps the key of each changed row in memory, and starts over if they are too many.
-	if job, _ := t.Machine.RunningRestore(); job.Running() || t.Leadership.Paused() {
+	if !t.mayExpire() {
 		return false
 	}
 

@@ -57,11 +57,30 @@ func (t *Table) Visit(op *pb.VisitLink) *pb.Result {
 	return &pb.Result{Key: key, Link: link}
 }
 
+// MaxExpire is the most links that one ExpireLinks deletes.
+const MaxExpire = 1024
+
+// Expire applies ExpireLinks.
+func (t *Table) Expire(op *pb.ExpireLinks) *pb.Result {
+	if !t.tx.Uses(cmdset.LinkExpiry) || op.GetLimit() == 0 {
+		return refusal.New(pb.Code_INVALID, "an expiry of %d links", op.GetLimit())
+	}
+
+	// The entry's time is right again as soon as the leader's clock is. The replicated clock may be ahead for long.
+	by := max(t.tx.DueBy(), min(op.DueBy, t.tx.Time))
+
+	before := t.tx.State.Links
+	t.sweepBy(by, int(min(op.Limit, MaxExpire)))
+	return &pb.Result{Count: before - t.tx.State.Links}
+}
+
 // Sweep replaces links that are no longer kept with tombstones, up to limit of them. It stops
 // early when subtracting their visits from the sums has taken as long as a step of a build.
-func (t *Table) Sweep(limit int) {
+func (t *Table) Sweep(limit int) { t.sweepBy(t.tx.DueBy(), limit) }
+
+func (t *Table) sweepBy(by int64, limit int) {
 	start := t.parts.Visits.Work()
-	for _, due := range t.tx.DueRows(store.LinkExpiry, retention.Of(t.tx.State).Cutoff(t.tx.DueBy()), limit) {
+	for _, due := range t.tx.DueRows(store.LinkExpiry, retention.Of(t.tx.State).Cutoff(by), limit) {
 		if t.parts.Visits.Work()-start >= lists.BuildStep {
 			break
 		}

@@ -14,11 +14,11 @@ func TestPeriods(t *testing.T) {
 	for period, want := range map[Period]bool{0: false, Shortest - 1: false, Shortest: true, Longest: true, Longest + 1: false, Forever: true} {
 		txntest.Equal(t, period.IsValid(), want)
 	}
-	txntest.Equal(t, Of(&pb.ClusterState{}), Shortest)
+	txntest.Equal(t, Of(&pb.ClusterState{}), Month)
 	link := &pb.Link{ExpiresAt: 7}
-	txntest.Equal(t, Shortest.DeletesAt(link), 2_592_000_007)
-	txntest.Equal(t, Shortest.Cutoff(2_592_000_007), 7)
-	txntest.Equal(t, Shortest.DeletesAt(&pb.Link{}), 0)
+	txntest.Equal(t, Month.DeletesAt(link), 2_592_000_007)
+	txntest.Equal(t, Month.Cutoff(2_592_000_007), 7)
+	txntest.Equal(t, Month.DeletesAt(&pb.Link{}), 0)
 	txntest.Equal(t, Forever.DeletesAt(link), 0)
 	txntest.Equal(t, Forever.Cutoff(-5) < 0, true) // a clock before 1970 must not make it overflow
 }
@@ -44,15 +44,15 @@ func TestAShorterPeriodDeletesLinksOnlyByForce(t *testing.T) {
 	expire(maxCounted, 50*day)
 	set(pb.Code_OK, 100*day+1, false)
 	txntest.Equal(t, set(pb.Code_LINKS_DUE, 100*day, false), "2")
-	txntest.Equal(t, set(pb.Code_LINKS_DUE, Shortest, false), "1000 or more")
+	txntest.Equal(t, set(pb.Code_LINKS_DUE, Month, false), "1000 or more")
 	txntest.Equal(t, Of(log.Tx.State), 100*day+1)
-	set(pb.Code_OK, Shortest, true)
-	set(pb.Code_OK, Shortest+1, false) // a longer one deletes nothing, although links are due
+	set(pb.Code_OK, Month, true)
+	set(pb.Code_OK, Month+1, false) // a longer one deletes nothing, although links are due
 }
 
 func TestARestoreKeepsTheLongerValidPeriod(t *testing.T) {
 	for _, c := range []struct{ own, backup, want Period }{
-		{0, 0, 0}, {0, Forever, Forever}, {Forever, Shortest, Forever}, {Shortest, Longest + 1, Shortest},
+		{0, 0, 0}, {0, Forever, Forever}, {Forever, Month, Forever}, {Month, Longest + 1, Month},
 	} {
 		txntest.Equal(t, Restored(&pb.ClusterState{ExpiredKept: int64(c.own)}, &pb.BackupHeader{ExpiredKept: int64(c.backup)}), int64(c.want))
 	}
