@@ -49,8 +49,8 @@ run: build ## a cluster of three nodes on this machine; ARGS="--nodes 5" and the
 AT_MOST_FOUR = $(if $(filter 1 2 3,$(or $(GOMAXPROCS),$(shell getconf _NPROCESSORS_ONLN))),,-p 4)
 
 # Prints each package when it is done, and failed or skipped tests at the end.
-# go vet is part of make lint, which would have to repeat the work.
-TEST = go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg $(SUMMARY) -- -vet=off $(AT_MOST_FOUR)
+# go vet is part of make lint, which would have to repeat the work. TESTFLAGS go to go test.
+TEST = go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg $(SUMMARY) -- -vet=off -timeout 30m $(AT_MOST_FOUR) $(TESTFLAGS)
 
 # The compiler and clusters in virtual time allocate much and keep little.
 test test-quick test-cores sim swarm callers soak race lint mutants mutants-sim mutants-swarm mutants-callers build: export GOGC ?= 300
@@ -58,20 +58,21 @@ test test-quick test-cores sim swarm callers soak race lint mutants mutants-sim 
 # They also create thousands of small files, which is faster in memory. go test runs its
 # programs there, too. make test-real uses the disk, except for the browser.
 MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 4000000 { print $$6 }')
-test test-quick test-cores soak race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
+STALLS := $(filter stalls,$(ARGS))
+test test-quick test-cores $(if $(STALLS),,soak) race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
 
 # Property tests get the same cases in every run. make soak draws new ones.
 test test-quick test-cores test-real race: export RAPID_SEED ?= 1
 
 test: ## the tests that need nothing but Go
-	@$(TEST) -timeout 30m $(filter-out $(REAL)%,$(shell go list ./...))
+	@$(TEST) $(filter-out $(REAL)%,$(shell go list ./...))
 	@echo "make test-real runs the others, which are in test/real"
 
 ##@ Check a change
 
 test-quick: SUMMARY := --hide-summary skipped
 test-quick: ## the short tests of the main packages, in under a third of the time of make test
-	@$(TEST) -timeout 30m -short ./cluster ./fsm ./fsm/keyspace ./store ./httpapi ./cmd/kgs ./test/cluster/keys ./test/docs
+	@$(TEST) -short ./cluster ./fsm ./fsm/keyspace ./store ./httpapi ./cmd/kgs ./test/cluster/keys ./test/docs
 
 # The packages that ask for the number of cores.
 CORE_USERS = $(sort $(dir $(shell grep -rlF 'kgs/internal/cores"' --include='*.go' ./cluster ./fsm ./store ./httpapi ./cmd)))
@@ -83,8 +84,8 @@ test-cores: ## the tests of the packages that depend on the number of cores, as 
 # -count=1: these tests run the binary, which the cache of results does not know. -parallel: they mostly wait.
 test-real: export KGS_TEST_BINARY = $(CURDIR)/bin/kgs
 test-real: build ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
-	@$(TEST) -timeout 30m -count=1 -parallel 3 $(addprefix $(REAL),process install chaos clients shlink)
-	@cd test/real/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -timeout 30m -count=1 -parallel 3 .
+	@$(TEST) -count=1 -parallel 3 $(addprefix $(REAL),process install chaos clients shlink)
+	@cd test/real/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -count=1 -parallel 3 .
 	@cd deploy/release && $(TEST) .
 
 ONE_ADDRESS = go test -vet=off -count=1 -v -timeout 0 -parallel 1 ./test/real/clients -run 'TestP9_OneAddress/$(value ONLY)'
@@ -215,8 +216,9 @@ callers: ## random legal requests to a healthy cluster, judged by their answers:
 SUITES     = $(filter-out ./test/sim/ ./test/sim/callers/ ./test/swarm/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
 PROPERTIES = $(shell grep -rlF rapid.Check --include='*_test.go' .)
 
-soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"
-	@nice go run ./test/tools/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
+# The part stalls keeps its priority, or else a stall could last any time.
+soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"; both suites on a stalling machine: ARGS=stalls
+	@$(if $(STALLS),,nice) go run ./test/tools/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
 
 mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some
 	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants $(ARGS)

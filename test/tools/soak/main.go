@@ -1,5 +1,5 @@
 // Command soak searches for failures that the seeded tests cannot find. Run it with make soak. Its arguments name the
-// parts to run; the default is all of them.
+// parts to run; the default is all of them except stalls.
 //
 // Each run is a process of its own, with the nodes' logs turned on. Its output is kept if it fails, because the same
 // seed may pass the next time.
@@ -21,6 +21,17 @@
 //  2. Write a short test that always fails, in the package that has the fault. A seed cannot serve as that test:
 //     any change to the simulation gives it another schedule.
 //  3. Fix the cause, and look for the same mistake elsewhere.
+//
+// # Stalls
+//
+// The part stalls searches for tests that depend on the machine's timing. It runs make test and make test-real once,
+// while [github.com/kgs-cluster/kgs/test/tools/stall] stops their processes for up to five seconds. It needs Linux.
+// The second command repeats one test under short and frequent stalls:
+//
+//	make soak ARGS=stalls
+//	make soak ARGS="-package test/real/clients -run TestShops -count 20 -longest 500ms stalls"
+//
+// If a test fails, move it to virtual time, or let it assert only what holds after a stall. Do not add a retry.
 package main
 
 import (
@@ -30,6 +41,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"os"
 	"os/signal"
 	"runtime"
@@ -47,17 +59,29 @@ func main() {
 	workers := flag.Int("workers", runtime.GOMAXPROCS(0), "how many runs at a time")
 	concurrent := flag.String("concurrent", "", "the directories of the packages with concurrent tests")
 	properties := flag.String("properties", "", "the files with property tests")
+	var s stalls
+	flag.Uint64Var(&s.seed, "seed", uint64(rand.Uint32()), "stalls: the seed")
+	flag.DurationVar(&s.longest, "longest", 5*time.Second, "stalls: the longest stall; shorter ones come more often")
+	flag.StringVar(&s.dir, "package", "", "stalls: the directory of one package, instead of both suites")
+	flag.StringVar(&s.tests, "run", "", "stalls: only these tests, as for go test")
+	flag.IntVar(&s.count, "count", 1, "stalls: how often to run each test")
 	flag.Parse()
-	parts, err := chooseParts(flag.Args(), strings.Fields(*concurrent), strings.Fields(*properties))
-	if err != nil {
-		log.Fatal(err)
+
+	search := s.run
+	if !slices.Equal(flag.Args(), []string{"stalls"}) {
+		parts, err := chooseParts(flag.Args(), strings.Fields(*concurrent), strings.Fields(*properties))
+		if err != nil {
+			log.Fatal(err)
+		}
+		search = func(ctx context.Context, r *runner) error { return soak(ctx, parts, *workers, *duration, r.run) }
 	}
+
 	r, err := newRunner(*dir)
 	if err != nil {
 		log.Fatal(err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err = soak(ctx, parts, *workers, *duration, r.run)
+	err = search(ctx, r)
 	stop()
 	if err = errors.Join(err, r.close()); err != nil {
 		log.Fatal(err)

@@ -62,7 +62,7 @@ func chooseParts(names, concurrentDirs, propertyFiles []string) ([]*part, error)
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p *part) bool { return p.name == name }) {
-			return nil, fmt.Errorf("no tests for the part %q; make soak has sim, swarm, mistakes, callers, concurrent and properties", name)
+			return nil, fmt.Errorf("no tests for the part %q; make soak has sim, swarm, mistakes, callers, concurrent and properties, or stalls alone", name)
 		}
 	}
 	return slices.DeleteFunc(all, func(p *part) bool { return len(names) > 0 && !slices.Contains(names, p.name) }), nil
