@@ -60,7 +60,7 @@ func TestReplaceSaysThatItHasRemovedAndDoesSoOnce(t *testing.T) {
 		},
 	})
 
-	got := kgs.Run(t, "", "cluster", "replace", "n3", "--addr", url, "--timeout", "3s").Want(t, cli.ExitServer)
+	got := kgs.Run(t, "", "cluster", "replace", "n3", "--addr", url).Want(t, cli.ExitServer)
 	clitest.CheckContains(t, got.Stderr, "n3 is removed", "repeat this")
 	if removals.Load() != 1 {
 		t.Errorf("%d removals for %d readmissions, want 1", removals.Load(), readmissions.Load())

@@ -52,7 +52,7 @@ func TestErrorWithoutMajority(t *testing.T) {
 	one := "http://" + ports.Reserve(t)
 	two := "http://" + ports.Reserve(t)
 
-	got := kgs.Run(t, "", "links", "get", "a", "--addr", one+","+left+","+two).Want(t, cli.ExitServer)
+	got := kgs.RunInBubble(t, "", "links", "get", "a", "--addr", one+","+left+","+two).Want(t, cli.ExitServer)
 	check.Equal(t, got.Stderr, "kgs links get: no_leader: the cluster has no leader; "+
 		one+", "+two+": connection refused; "+remote.AdviceNoMajority+"\n")
 }

@@ -128,6 +128,7 @@ func (s exampleShell) parse(line string) {
 // run runs a line. Starting a process costs more than most commands, so only lines that connect streams get one.
 func (s exampleShell) run(line string) {
 	s.t.Helper()
+	line = strings.Replace(line, "kgs health", "kgs health --timeout 1m", 1) // its default does not outlast a stall
 	if strings.ContainsAny(line, "<>|&") {
 		s.script(line)
 		return

@@ -87,7 +87,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs snapshot list":           {".", ""},
 	"kgs snapshot inspect":        {"a.backup", ""},
 	"kgs snapshot verify":         {"a.backup", ""},
-	"kgs health":                  {"", ""},
+	"kgs health":                  {"--timeout 1m", ""},
 	"kgs bench keys":              {"--count 2 --clients 1 --warmup 0s", ""},
 	"kgs bench create":            {"--count 2 --clients 1 --warmup 0s", ""},
 	"kgs bench batch":             {"--count 2 --clients 1 --warmup 0s", ""},

@@ -39,10 +39,10 @@ func TestHealth(t *testing.T) {
 		}
 	}))
 	defer exact.Close()
-	if got := kgs.Run(t, "", "health", "--addr", exact.URL+"/"); got.Code != cli.ExitOK {
+	if got := kgs.Run(t, "", "health", "--addr", exact.URL+"/", "--timeout", "1m"); got.Code != cli.ExitOK {
 		t.Errorf("with a slash: got %+v, want Code = %v", got, cli.ExitOK)
 	}
-	if got := kgs.Run(t, "", "health", "--addr", ready, "--timeout", "1ns"); got.Code != cli.ExitServer {
+	if got := kgs.Run(t, "", "health", "--addr", exact.URL, "--timeout", "1ns"); got.Code != cli.ExitServer {
 		t.Errorf("without time: got %+v, want Code = %v", got, cli.ExitServer)
 	}
 }

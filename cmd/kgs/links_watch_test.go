@@ -17,7 +17,7 @@ import (
 // stdout contains only changes. The position and the error go to stderr.
 func TestLinksWatch(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
-	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/watch": func(w http.ResponseWriter, r *http.Request) {
+	url := clitest.SlowAPI(t, map[string]http.HandlerFunc{"GET /v1/watch": func(w http.ResponseWriter, r *http.Request) {
 		switch after := r.URL.Query().Get("after"); after {
 		case "5":
 			for _, e := range [][3]string{

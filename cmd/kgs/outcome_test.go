@@ -109,7 +109,7 @@ func TestReadIsNeverUnknown(t *testing.T) {
 		panic(http.ErrAbortHandler)
 	}})
 	for _, line := range []string{"links get a", "codes verify C --keyspace g", "links delete --tag t --dry-run"} {
-		wantProblem(t, line+" --timeout 200ms", url, cli.ExitServer, "unreachable")
+		wantProblem(t, line+" --timeout 15s", url, cli.ExitServer, "unreachable")
 	}
 }
 

@@ -21,12 +21,12 @@ func TestServerErrors(t *testing.T) {
 	}{
 		"older node":       {[]string{"webhooks", "list", "--addr", older}, []string{"not_found", "upgrade the node"}},
 		"refused":          {[]string{"links", "get", "abc", "--addr", refusing}, []string{"kgs links get: ", "link_not_found", "nope"}},
-		"absent":           {[]string{"cluster", "status", "--timeout", "1s", "--addr", absent}, []string{absent, "is a node running there?"}},
+		"absent":           {[]string{"cluster", "status", "--timeout", "15s", "--addr", absent}, []string{absent, "is a node running there?"}},
 		"nothing imported": {[]string{"links", "import", clitest.WriteFile(t, "https://a.example/\n"), "--addr", absent}, []string{absent, "is a node running there?"}},
 		"all absent":       {[]string{"keys", "take", "--addr", absent + "," + absent}, []string{absent + ", " + absent + ": connection refused; is"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := kgs.Run(t, "", tt.args...)
+			got := kgs.RunInBubble(t, "", tt.args...)
 			if got.Code != cli.ExitServer || got.Stdout != "" {
 				t.Errorf(`exit code %d, stdout %q; want %v and ""`,
 					got.Code, got.Stdout, cli.ExitServer)

@@ -27,7 +27,7 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 	check.Equal(t, kgs.Run(t, "", "snapshot", "save", backup, "--addr", oneNode(t)).Code, cli.ExitOK)
 
 	noLeader := clitest.Answer(http.StatusServiceUnavailable, `{"status":503,"code":"no_leader","title":"The cluster has no leader"}`)
-	url := clitest.API(t, map[string]http.HandlerFunc{
+	url := clitest.SlowAPI(t, map[string]http.HandlerFunc{
 		"/v1/": func(w http.ResponseWriter, r *http.Request) {
 			cancelable.Sleep(r.Context(), 2*time.Second) // a node holds a request while it waits for a leader
 			noLeader(w, r)
@@ -84,7 +84,7 @@ func slowIssuer(t *testing.T) string {
 		t.Skip("the node is silent for some seconds")
 	}
 
-	return clitest.API(t, map[string]http.HandlerFunc{
+	return clitest.SlowAPI(t, map[string]http.HandlerFunc{
 		"GET /readyz": clitest.Answer(http.StatusOK, "ready"),
 		"POST /v1/keys": func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(8 * time.Second)

@@ -3,13 +3,56 @@ package clitest
 import (
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
 
-// API serves handlers by "METHOD /path" until the test ends, and returns its URL.
+// API serves handlers by "METHOD /path" until the test ends, and returns its URL. Program.Run calls it in virtual
+// time, which stands still until a handler has answered. So a handler that waits for a timeout needs SlowAPI.
 func API(t *testing.T, handlers map[string]http.HandlerFunc) string {
 	t.Helper()
+	server := serve(t, handlers)
+	server.Config.SetKeepAlivesEnabled(false) // an idle connection would stop the time too
+
+	host := server.Listener.Addr().String()
+	apis.Store(host, true)
+	t.Cleanup(func() { apis.Delete(host) })
+	return server.URL
+}
+
+// SlowAPI is API for commands that run in real time.
+func SlowAPI(t *testing.T, handlers map[string]http.HandlerFunc) string {
+	t.Helper()
+	return serve(t, handlers).URL
+}
+
+// apis holds the HOST:PORT of each running API.
+var apis sync.Map
+
+// callsOnlyAPIs reports whether a command line has --addr, and each of its addresses is that of an API.
+func callsOnlyAPIs(args []string) bool {
+	var addrs []string
+	for i := 1; i < len(args); i++ {
+		if args[i-1] == "--addr" {
+			addrs = append(addrs, strings.Split(args[i], ",")...)
+		}
+	}
+
+	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(addr string) bool {
+		parsed, err := url.Parse(addr)
+		if err != nil {
+			return true
+		}
+		_, isAPI := apis.Load(parsed.Host)
+		return !isAPI
+	})
+}
+
+func serve(t *testing.T, handlers map[string]http.HandlerFunc) *httptest.Server {
 	mux := http.NewServeMux()
 	for pattern, handler := range handlers {
 		mux.HandleFunc(pattern, handler)
@@ -19,7 +62,7 @@ func API(t *testing.T, handlers map[string]http.HandlerFunc) string {
 		mux.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	return server.URL
+	return server
 }
 
 // Answer is a handler with a fixed response.

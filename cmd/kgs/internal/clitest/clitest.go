@@ -11,11 +11,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Program returns a new tree of commands for each run.
@@ -65,9 +67,24 @@ func (r Result) Want(t testing.TB, code int, texts ...string) Result {
 	return r
 }
 
-// Run runs a command to its end. Check its exit code, usually with Result.Want.
+// Run runs a command to its end. Check its exit code, usually with Result.Want. If its --addr names only
+// servers of API, it runs in virtual time.
 func (p Program) Run(t *testing.T, stdin string, args ...string) Result {
+	if callsOnlyAPIs(args) {
+		return p.RunInBubble(t, stdin, args...)
+	}
 	return p.RunContext(t.Context(), stdin, args...)
+}
+
+// RunInBubble is Run in virtual time, so a stall of the machine causes no timeout and no second attempt. Virtual time
+// stands still while a connection is open, so each address must be that of an API, or have no listener.
+func (p Program) RunInBubble(t *testing.T, stdin string, args ...string) (r Result) {
+	now := time.Now()
+	check.Bubble(t, func(t *testing.T) {
+		time.Sleep(time.Until(now)) // a bubble starts in the year 2000
+		r = p.RunContext(t.Context(), stdin, args...)
+	})
+	return r
 }
 
 // RunContext is Run for a command that the end of ctx interrupts.

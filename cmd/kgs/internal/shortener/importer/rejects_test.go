@@ -24,7 +24,7 @@ func TestImportKeepsOldRejects(t *testing.T) {
 		code       int
 	}{
 		"no row is refused": {corrected, "", healthy, "http://a/\n", "1m0s", cli.ExitOK},
-		"no node answers":   {corrected, "", func(int) string { return "503" }, "http://a/\n", "50ms", cli.ExitServer},
+		"no node answers":   {corrected, "", func(int) string { return "503" }, "http://a/\n", "20s", cli.ExitServer},
 		"a row is refused":  {"reason,url\nline 2: invalid_url: Bad URL,ftp://b/\n", corrected, healthy, "http://a/\nftp://b/\n", "1m0s", cli.ExitServer},
 	} {
 		t.Run(name, func(t *testing.T) {

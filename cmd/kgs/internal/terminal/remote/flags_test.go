@@ -75,7 +75,7 @@ func TestTokenFaults(t *testing.T) {
 func TestAddresses(t *testing.T) {
 	here := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/keyspaces": clitest.Answer(200, `{"keyspaces":[]}`)})
 	absent := "http://" + ports.Reserve(t)
-	list := []string{"list", "--timeout", "5s"}
+	list := []string{"list", "--timeout", "1m"}
 
 	t.Setenv("KGS_ADDR", absent+", "+strings.TrimPrefix(here, "http://"))
 	if got := kgs.Run(t, "", list...); got.Code != cli.ExitOK {
