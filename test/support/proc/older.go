@@ -1,27 +1,56 @@
 package proc
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// BinaryOf builds cmd/kgs of another commit in a separate clone, and returns the path of the binary.
+// olderBuilds holds an *olderBuild for each hash of a commit.
+var olderBuilds sync.Map
+
+type olderBuild struct {
+	mu  sync.Mutex
+	dir string // "" until a build has succeeded
+}
+
+// BinaryOf returns the path of cmd/kgs of another commit. It builds each commit once per test process.
 func BinaryOf(tb testing.TB, commit string) string {
 	tb.Helper()
-	dir, root := tb.TempDir(), Git(tb, "rev-parse", "--show-toplevel")
 	hash := Git(tb, "rev-parse", "--verify", commit)
-	Git(tb, "clone", "--quiet", "--no-checkout", "--shared", root, dir)
-	Git(tb, "-C", dir, "checkout", "--quiet", hash)
-	binary := filepath.Join(dir, "kgs-old")
-	build := exec.Command("go", "build", stripped, "-o", binary, "./cmd/kgs")
-	build.Dir = dir
+	stored, _ := olderBuilds.LoadOrStore(hash, &olderBuild{})
+	b := stored.(*olderBuild)
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.dir == "" {
+		b.dir = buildCommit(tb, hash)
+	}
+	return filepath.Join(b.dir, "kgs-old")
+}
+
+// buildCommit builds a commit in a separate clone. It returns a directory with the binary, which outlives the test.
+func buildCommit(tb testing.TB, hash string) (dir string) {
+	tb.Helper()
+	clone := tb.TempDir()
+	Git(tb, "clone", "--quiet", "--no-checkout", "--shared", Git(tb, "rev-parse", "--show-toplevel"), clone)
+	Git(tb, "-C", clone, "checkout", "--quiet", hash)
+
+	dir, err := os.MkdirTemp("", "kgs-bin-")
+	check.NoError(tb, err)
+	build := exec.Command("go", "build", stripped, "-o", filepath.Join(dir, "kgs-old"), "./cmd/kgs")
+	build.Dir = clone
 	if out, err := build.CombinedOutput(); err != nil {
-		tb.Fatalf("build %s: %v\n%s", commit, err, out)
+		os.RemoveAll(dir)
+		tb.Fatalf("build %s: %v\n%s", hash, err, out)
 	}
 	tb.Logf("built %s", Git(tb, "log", "-1", "--oneline", hash))
-	return binary
+	return dir
 }
 
 // Git runs git and returns its output. It skips the test if git fails, as it does outside a full clone.

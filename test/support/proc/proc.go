@@ -52,10 +52,13 @@ var binary struct {
 	err  error
 }
 
-// Clean deletes the binary if Binary has built it. Call it at the end of TestMain.
+// Clean deletes the binaries that Binary and BinaryOf have built. Call it at the end of TestMain.
 func Clean() {
 	if binary.path != "" {
 		os.RemoveAll(filepath.Dir(binary.path))
+	}
+	for _, b := range olderBuilds.Range {
+		os.RemoveAll(b.(*olderBuild).dir)
 	}
 }
 
