@@ -235,7 +235,8 @@ was lost. After 3, the code may be redeemed: run the command again with the same
 
 --from-file redeems the rows of a table, a workbook or JSON, with the columns code and
 reference (or order). A table of just these two, in this order, needs no header. The command
-prints each refused row, and the exit code is 0 only if there is none. It can be repeated.`,
+prints each refused row, and the exit code is 0 only if there is none. It can be repeated.
+In a table, '00123 and ="00123" mean 00123.`,
 		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts
   kgs codes redeem --from-file orders.csv --keyspace gifts`,
 	}

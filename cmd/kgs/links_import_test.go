@@ -187,18 +187,18 @@ func TestCommandsPrintTheMomentOfADate(t *testing.T) {
 	}
 }
 
-// The key of a row ignores the end of its URL, so the corrected row counts as the same one.
-func TestTheAdviceForACorrectedURLWorks(t *testing.T) {
+// The key of a row ignores its visits, so the corrected row counts as the same one.
+func TestTheAdviceForACorrectedRowWorks(t *testing.T) {
 	links := linksAt(t, oneNode(t))
 	const (
-		header    = "title,url\n"
-		corrected = "Sale,https://a.example/sale\n"
+		header    = "title,url,clicks\n"
+		corrected = "Sale,https://a.example/sale,7\n"
 		other     = "Jobs,https://a.example/jobs\n"
 	)
 
-	first := links(header+`Sale,"https://a.example/sale,"`+"\n"+other, "import -", cli.ExitOK, "ends with punctuation")
+	first := links(header+"Sale,https://a.example/sale,5\n"+other, "import -", cli.ExitOK, "")
 	key, _, _ := strings.Cut(first, "\t")
-	links(header+corrected+other, "import -", cli.ExitServer, "line 2: an earlier import created this link with other values: the punctuation at the end of its URL")
+	links(header+corrected+other, "import -", cli.ExitServer, "line 2: an earlier import created this link with other values")
 
 	check.Contains(t, links("", "list --query https://a.example/sale", cli.ExitOK, ""), key)
 	links("", "update "+key+" --url https://a.example/sale", cli.ExitOK, "")

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/csv"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -162,11 +163,46 @@ func TestSpreadsheetExportHasAByteOrderMark(t *testing.T) {
 	c := newSavedCluster(t)
 	sheet := c.links("", "export --spreadsheet", cli.ExitOK, "")
 
-	check.Equal(t, sheet, textfile.ByteOrderMark+c.links("", "export --csv --text-keys", cli.ExitOK, ""))
+	withoutVersions := regexp.MustCompile(`,(version|\d+)\n`).ReplaceAllString(sheet, "\n")
+	check.Equal(t, withoutVersions, textfile.ByteOrderMark+c.links("", "export --csv --text-keys", cli.ExitOK, ""))
 	check.Contains(t, sheet, `,"hr;sale",`)
 	c.links(sheet, "restore - --all --overwrite", cli.ExitOK, "unchanged 12")
 	c.links(strings.Replace(sheet, textfile.ByteOrderMark, "ï»¿", 1), "restore - --all --overwrite", cli.ExitLocal, "garbled")
 	c.links("", "export --spreadsheet --json", cli.ExitLocal, "")
+}
+
+func TestASpreadsheetUndoesNoLaterChange(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	links("alias,url\nmine,https://a.example/old\nfixed,https://a.example/\nheld,https://a.example/\ngone,https://a.example/\nsame,https://a.example/\nanew,https://a.example/\n",
+		"import -", cli.ExitOK, "")
+	sheet := strings.Replace(links("", "export --spreadsheet", cli.ExitOK, ""), "/old", "/new", 1) + "added,https://a.example/\n"
+
+	links("", "update fixed --url https://b.example/", cli.ExitOK, "")
+	links("", "pause held same", cli.ExitOK, "")
+	links("", "resume same", cli.ExitOK, "")
+	links("", "delete gone", cli.ExitOK, "")
+
+	const changed = "it was changed since the export, and differs in "
+	for _, want := range []string{"fixed: " + changed + "url", "held: " + changed + "paused", "gone: it was deleted since the export"} {
+		links(sheet, "restore - --all --overwrite --dry-run", cli.ExitServer, want)
+	}
+	check.Equal(t, links(sheet, "restore - --all --overwrite", cli.ExitServer, "refused 3"), "mine\thttps://a.example/new\nadded\thttps://a.example/\n")
+
+	// A cut-down export is still one, but the column of another table means nothing.
+	links("key,url,version\n'fixed,https://a.example/,0\n", "restore - --all --overwrite", cli.ExitServer, changed)
+	links("key,url,version\nanew,https://b.example/,7\n", "restore - --all --overwrite", cli.ExitOK, "")
+
+	check.Equal(t, links(sheet, "restore - fixed --overwrite", cli.ExitOK, ""), "fixed\thttps://a.example/\n")
+	check.Contains(t, links(sheet, "restore - --all --overwrite --ignore version", cli.ExitOK, ""), "gone\t")
+}
+
+func TestAnUnreadableDateChangesALinkButCreatesNone(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	links("alias,url\nkept,https://a.example/\ngone,https://a.example/\n", "import -", cli.ExitOK, "")
+	links("", "delete gone", cli.ExitOK, "")
+
+	const table = "key,url,created_at\nkept,https://b.example/,3/4/2020\ngone,https://b.example/,3/4/2020\nnew,https://b.example/,3/4/2020\n"
+	check.Equal(t, links(table, "restore - --all --overwrite", cli.ExitServer, "--ignore created_at"), "kept\thttps://b.example/\n")
 }
 
 func TestP15_ACutDownExportKeepsItsTexts(t *testing.T) {

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
-	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestARestoreAcceptsTwoSchemesOnlyFromAStoredLink(t *testing.T) {
@@ -58,14 +56,4 @@ func TestARestoreRefusesShortURLsAsTargets(t *testing.T) {
 			links(table, "restore - --all"+flags, cli.ExitServer, "would redirect to itself")
 		}
 	}
-}
-
-// A search for the corrected URL would miss the link, because the stored one is shorter.
-func TestTheAdviceForAnAddedBracketFindsTheLink(t *testing.T) {
-	links := linksAt(t, oneNode(t))
-	first := links("title,url\nGo,https://a.example/wiki/Go\n", "import -", cli.ExitOK, "")
-	key, _, _ := strings.Cut(first, "\t")
-
-	links("title,url\nGo,https://a.example/wiki/Go)\n", "import -", cli.ExitServer, "by a part of its URL with 'kgs links list --query TEXT'")
-	check.Contains(t, links("", "list --query example/wiki", cli.ExitOK, ""), key)
 }

@@ -40,11 +40,12 @@ var (
 func newRowAPI(t *testing.T) *rowAPI {
 	a := &rowAPI{}
 	a.url = clitest.API(t, map[string]http.HandlerFunc{
-		"/":                      clitest.Answer(200, `{"role":"admin"}`),
-		"GET /v1/keyspaces/pins": clitest.Answer(200, `{"name":"pins","alphabet":"0123456789","length":7}`),
-		"POST /v1/links/batch":   a.createLinks,
-		"POST /v1/codes/":        a.redeem,
-		"POST /v1/keys/exclude":  a.exclude,
+		"/":                            clitest.Answer(200, `{"role":"admin"}`),
+		"GET /v1/keyspaces/pins":       clitest.Answer(200, `{"name":"pins","alphabet":"0123456789","length":7}`),
+		"POST /v1/links/batch":         a.createLinks,
+		"POST /v1/links/batch/preview": previewLinks,
+		"POST /v1/codes/":              a.redeem,
+		"POST /v1/keys/exclude":        a.exclude,
 	})
 	return a
 }
@@ -69,6 +70,15 @@ func (a *rowAPI) createLinks(w http.ResponseWriter, r *http.Request) {
 
 		a.apply(untidy.Describe(link))
 		fmt.Fprintf(w, `{"key":"k","url":%q,"created_at":"2100-01-01T00:00:00Z"}`+"\n", link.URL)
+	}
+}
+
+// previewLinks answers that no link exists.
+func previewLinks(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	for range bytes.Lines(body) {
+		io.WriteString(w, `{"key":"k"}`+"\n")
 	}
 }
 
@@ -146,8 +156,15 @@ func TestUntidyFileToRedeem(t *testing.T) {
 		table := untidy.Table{
 			Header:  rapid.SampledFrom([][]string{{"code", "reference"}, {"Code", "Order ID"}, {"code", "reference", "buyer"}}).Draw(t, "header"),
 			Numbers: []int{0, 1},
+			Guarded: []int{0, 1},
+			Renamed: map[string]string{"reference": "date", "Order ID": "Amount"},
+			Sample:  "7KQ2M9XW4TBZ",
 			IsJSON:  rapid.SampledFrom([]bool{false, false, false, true}).Draw(t, "JSON"),
 		}
+		if len(table.Header) > 2 {
+			table.Notes = []int{2}
+		}
+
 		for i := range rapid.IntRange(1, 9).Draw(t, "rows") {
 			code := rapid.SampledFrom([]string{"7KQ2M9XW4TBA", "QWERTZXCVBNM", "482019374650"}).Draw(t, "code")[:11] + string(rune('0'+i))
 			if rapid.Bool().Draw(t, "ends with a letter") {
@@ -157,6 +174,7 @@ func TestUntidyFileToRedeem(t *testing.T) {
 
 			row := []string{code, reference, "Ann"}[:len(table.Header)]
 			if table.IsJSON {
+				reference = rapid.SampledFrom([]string{reference, "1001.0", "'0123"}).Draw(t, "text")
 				row = []string{fmt.Sprintf(`{"code":%q,"reference":%q}`, code, reference)}
 			}
 			table.Rows = append(table.Rows, row)
@@ -171,7 +189,12 @@ func TestUntidyFileToExclude(t *testing.T) {
 		table := untidy.Table{
 			Header:  rapid.SampledFrom([][]string{{"pin"}, {"order_no", "name"}, {"order_no", "name", "total"}}).Draw(t, "header"),
 			Numbers: []int{0},
+			Guarded: []int{0},
 		}
+		if len(table.Header) > 1 {
+			table.Notes = []int{1}
+		}
+
 		for _, n := range rapid.SliceOfNDistinct(rapid.IntRange(1_000_000, 9_999_999), 1, 9, rapid.ID).Draw(t, "keys") {
 			name := rapid.SampledFrom([]string{"Ann", "Müller", "Bo, Jr."}).Draw(t, "name")
 			table.Rows = append(table.Rows, []string{fmt.Sprint(n), name, "9.90"}[:len(table.Header)])

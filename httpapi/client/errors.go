@@ -46,6 +46,8 @@ type Error struct {
 	Returned int `json:"returned,omitempty"`
 	// Paused means that the cause of CodeRedemptionsLost is a long downtime; see [Client.Resume].
 	Paused bool `json:"paused,omitempty"`
+	// Reserved means that the alias of a CodeAliasTaken belongs to a deleted link.
+	Reserved bool `json:"reserved,omitempty"`
 	// RetryAfter is how long the node asks the client to wait; 0 if it does not say.
 	RetryAfter time.Duration `json:"-"`
 

@@ -19,9 +19,9 @@ type Message struct {
 // Advice is a change of one option.
 type Advice struct {
 	When   string `json:"when,omitempty"` // in which case it helps, such as "if each line is one URL"
-	Option string `json:"option"`         // map, ignore, format, domain, keep_codes, keep_domains or keep_history
+	Option string `json:"option"`         // map, ignore, format, domain, keep_codes, keep_domains, keep_history, sheet or hidden_rows
 	Column string `json:"column,omitempty"`
-	Value  string `json:"value,omitempty"` // the field, the format or "false"; "" if the user must choose it
+	Value  string `json:"value,omitempty"` // the field, the format, the sheet, "true" or "false"; "" if the user must choose it
 	IsOff  bool   `json:"off,omitempty"`   // the option should be left out
 }
 
@@ -60,6 +60,8 @@ func (a Advice) flag() string {
 		return "--ignore " + shelltext.Join(clip(a.Column))
 	case "format":
 		return "--from " + a.Value
+	case "sheet":
+		return "--sheet " + shelltext.Join(clip(a.Value))
 	}
 	return strings.TrimSuffix("--"+strings.ReplaceAll(a.Option, "_", "-")+"="+a.Value, "=")
 }

@@ -41,7 +41,7 @@ func TestWideTable(t *testing.T) {
 		t.Fatalf("got %d rows, %v; want the 2 links of the file", len(rows), err)
 	}
 	f, _ := Open(strings.NewReader(file), Options{})
-	table := f.source.(*tableRows)
+	table := f.source.(*layout)
 	if cells, err := table.cells([]byte("https://shop.test/b,x\n")); len(cells) != 2 || len(table.used) != 2 {
 		t.Errorf("a row of two cells has %d, and fields are looked for in %d columns: %v; want 2 and 2",
 			len(cells), len(table.used), err)

@@ -22,7 +22,7 @@ type Choices struct {
 // ChoiceError means that an import would lose something, unless the user sets Option.
 type ChoiceError struct {
 	error
-	Option string // keep_domains or keep_history
+	Option string // keep_domains, keep_history, sheet or hidden_rows
 }
 
 func (e *ChoiceError) Unwrap() error { return e.error }

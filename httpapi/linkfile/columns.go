@@ -11,12 +11,11 @@ import (
 
 // columns describes the columns of a table, or the members of a JSON object.
 type columns struct {
-	product   *product
-	lookalike *product // see product.typedSigns; usually nil
-	names     []string
-	fields    []string // by column; "": it is not imported
-	about     []column // by column
-	used      []int    // the columns that have a field, in order; a sheet can have thousands of others
+	product *product
+	names   []string
+	fields  []string // by column; "": it is not imported
+	about   []column // by column
+	used    []int    // the columns that have a field, in order; a sheet can have thousands of others
 
 	exact     bool // kgs wrote the file, so every character counts
 	export    bool // it is an export of kgs; its domains are kept without --keep-domains
@@ -26,18 +25,20 @@ type columns struct {
 	typed     bool // JSON members, to which Inert was not applied
 	verbatim  bool // JSON with only members of kgs, whose texts are not trimmed
 	pasted    bool // the URLs may have been copied with characters around them, see cellURL
-	rejected  bool // the rows are rejected ones, to which inertRow was applied
+	rejected  bool // the rows are rejected ones, to which inertRow was applied; names lacks their reason
 	bound     bool // the report has them
 }
 
 // column is what columns knows of one, besides its field.
 type column struct {
-	added   bool // see Row.Basis
-	chosen  bool // by Options.Map
-	ignored bool // by Options.Ignore
-	derived bool // ignored without a note
-	tally   *tally
-	normal  string // a cache of normalLabel
+	chosen     bool // by Options.Map
+	remapped   bool // chosen, with another field than its name suggests
+	ignored    bool // by Options.Ignore
+	derived    bool // ignored without a note
+	isFraction bool // a JSON number such as 1001.0
+	tally      *tally
+	usual      string // the field of its name; only set with Options.Map or Options.Ignore
+	normal     string // a cache of normalLabel
 }
 
 // wrappers are the members in which some APIs put the properties of a link.
@@ -72,10 +73,9 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 
 	// A column such as domain, note or clicks gives an export of kgs the signs of another product.
 	isExport := index.isExport(flagAlias)
-	c.product, c.lookalike = productOf(index, format)
+	c.product = productOf(index, format)
 	if format == "" && (isExport || index.isExportWithoutKeys() || m.Restore && index.mayBeCutExport()) {
 		c.product = generic
-		c.lookalike = nil
 	}
 	c.export = c.product == generic && isExport
 
@@ -139,15 +139,17 @@ func (x nameIndex) mayBeCutExport() bool {
 func (c *columns) offerKnown(index nameIndex) {
 	// In other files, the creator is the owner.
 	if c.export {
-		c.offer(index.column(fieldCreator), fieldCreator, true)
-		c.offer(index.column(fieldUpdater), fieldUpdater, true)
+		c.offer(index.column(fieldCreator), fieldCreator)
+		c.offer(index.column(fieldUpdater), fieldUpdater)
 	}
 
 	for name, field := range c.product.fields {
-		c.offer(index.column(name), field, false)
+		c.offer(index.column(name), field)
 	}
-	for _, known := range knownNames {
-		c.offer(index.column(known.name), known.field, known.added)
+	for _, f := range Fields {
+		for name := range strings.FieldsSeq(f.names) {
+			c.offer(index.column(name), f.Name)
+		}
 	}
 }
 
@@ -179,19 +181,18 @@ func (c *columns) choose(m *mapping) {
 		if field := m.fieldOf(name); field != "" {
 			c.use(i, field)
 			c.about[i].chosen = true
-			c.about[i].added = c.product.fields[normal(name)] != field &&
-				!slices.Contains(knownNames, knownName{normal(name), field, false})
+			c.about[i].remapped = field != cmp.Or(c.product.fields[normal(name)], usualField(normal(name)))
 		} else {
 			c.about[i].ignored = m.isIgnored(name)
+			c.about[i].usual = usualField(normal(name))
 		}
 	}
 }
 
 // offer gives a column a field, unless one of them is taken. column may be -1.
-func (c *columns) offer(column int, field string, added bool) {
+func (c *columns) offer(column int, field string) {
 	if column >= 0 && c.fields[column] == "" && !c.about[column].ignored && !c.has(field) {
 		c.use(column, field)
-		c.about[column].added = added
 	}
 }
 

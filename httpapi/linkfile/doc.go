@@ -95,7 +95,8 @@
 //   - A link that names no domain itself, but is nested in a JSON object that does. This applies only if domains are
 //     kept. The user must then name the domain with --domain.
 //   - A row with a spreadsheet's error, such as #N/A, in a cell that the link needs.
-//   - A row with a number such as 1001.0 as its short code or password.
+//   - A row with a number such as 1001.0 as its short code or password, unless that is a JSON string or in a workbook.
+//   - A row whose creation date or total of visits cannot be read, if the history is kept.
 //   - A row that asks for the same alias as an earlier, imported row, but for a different link. The earlier row
 //     normally wins. But if its link has expired, and a current link with that alias follows within 10,000 rows, the
 //     current link gets the alias.
@@ -104,6 +105,7 @@
 //
 // These rules apply to .xlsx files:
 //
+//   - If several sheets have links, Options.Sheet must name one. If rows are hidden, Options.HiddenRows must decide.
 //   - A cell that is merged across rows gives its value to each of these rows.
 //   - A cell in the column of target URLs may have a hyperlink or a HYPERLINK formula. If the cell's text is a whole
 //     URL, that text is the target. Otherwise the hyperlink is the target.
@@ -150,11 +152,7 @@
 // [RowKeys]). That key is derived from the row's cells and the names of their columns, including the columns that are
 // not imported. So if a row's visit limit or rules have changed, a second import creates a new link.
 //
-// Some values do not affect the idempotency key, such as the text of a plain password, visit counts and updated_at. So
-// a row can have the same idempotency key as in an earlier import, but ask for a different link. The cluster refuses
-// such a row. That happens if one of these has changed since the earlier import:
-//
-//   - the password, the owner, the visit count, the remaining visit limit or updated_at;
-//   - the punctuation at the end of the URL;
-//   - the tags or the creation date, if an earlier release read their cells differently.
+// The text of a plain password, visit counts and updated_at do not affect the idempotency key. Nor does a column's
+// meaning by Options.Map. So a row can have the same idempotency key as in an earlier import, but ask for a different
+// link. The cluster refuses such a row. Another release may derive other keys.
 package linkfile

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
@@ -20,11 +19,12 @@ type draft struct {
 	c     *columns
 	cells []string // the row may end before the last column
 
-	link     client.NewLink
-	basis    *client.NewLink // link before the first added column, or nil
-	basisURL string          // the URL for Row.Basis, which is trimmed like a line of a list; "" if it is that of basis
-	codes    codes
-	past     past
+	link client.NewLink
+	// basis is link with only the values of its usual columns, as their cells have them. So a row keeps its
+	// idempotency key if a second run maps another column, or shrinks a visit limit.
+	basis client.NewLink
+	codes codes
+	past  past
 
 	locked  bool
 	active  bool // by its status, in a restore
@@ -58,20 +58,15 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 		m.countMessage(row.Line, note)
 	}
 
-	if d.basisURL != "" && d.basisURL != cmp.Or(d.basis, &d.link).URL {
-		d.keepBasis()
-		d.basis.URL = d.basisURL
-	}
-
 	if d.link.Alias == "" {
-		d.keepOldReading()
-		row.Rest = d.rest()
+		row.basis, row.Rest = new(d.basis), d.rest()
 	}
-	row.Link, row.basis, row.further = d.link, d.basis, d.codes.further
+	row.Link, row.further = d.link, d.codes.further
 	row.FaultIfNew = d.past.faultIfNew
 	if m.Restore {
 		row.Untold = d.untold()
 		row.targets = d.toldTargets()
+		row.Version = d.version()
 	}
 	if m.DomainAt != nil {
 		row.LastEdit = d.lastEdit()
@@ -82,17 +77,12 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 // what changes from one export of a link to the next.
 func (d *draft) rest() (cells []string) {
 	for i, cell := range d.cells {
-		switch d.c.fields[i] {
-		case fieldURL, fieldPassword:
+		switch field := d.c.fields[i]; {
+		case field == fieldURL, field == fieldPassword, d.c.about[i].ignored && slices.Contains(volatileFields, d.c.about[i].usual):
 			continue
-		case fieldVisits, fieldTotal, fieldUpdated:
-			if !d.c.about[i].chosen { // a run without Options.Map has counted it
-				continue
-			}
-		case fieldTitle, fieldTags, fieldRedirect, fieldExpires, fieldStarts, fieldLimit, fieldForward:
-			if !d.c.about[i].added { // the basis has the value, however it is spelled
-				continue
-			}
+		case d.c.about[i].remapped: // a run without Options.Map has it here too
+		case slices.Contains(volatileFields, field), slices.Contains(basisFields, field):
+			continue
 		}
 
 		space := " "
@@ -109,9 +99,17 @@ func (d *draft) rest() (cells []string) {
 	return cells
 }
 
+var (
+	// basisFields have their values in Row.Basis, however their cells spell them.
+	basisFields    = []string{fieldTitle, fieldTags, fieldRedirect, fieldExpires, fieldStarts, fieldLimit, fieldForward}
+	volatileFields = []string{fieldVisits, fieldTotal, fieldUpdated}
+)
+
 // fill reads all cells.
 func (d *draft) fill() error {
-	if err := cmp.Or(d.setAll(false), d.setAll(true)); err != nil {
+	err := d.setAll(false)
+	d.basis = d.link
+	if err := cmp.Or(err, d.setAll(true)); err != nil {
 		return err
 	}
 	if err := cmp.Or(d.checkURL(), d.addUTM()); err != nil {
@@ -123,8 +121,7 @@ func (d *draft) fill() error {
 		d.addNote(notePaused)
 	}
 
-	d.noteLookalike()
-	d.addTargets()
+	d.link.Rules = d.targets.over(d.link.Rules)
 	d.includeLastDay()
 	fault := cmp.Or(d.setCodes(), d.checkPlaces(), d.setHistory())
 	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
@@ -149,8 +146,6 @@ func (d *draft) checkURL() (err error) {
 	case d.link.URL == "":
 		return errNoURL
 	case d.c.pasted:
-		d.basisURL, _ = pastedURL(d.link.URL)
-
 		var note string
 		d.link.URL, note, err = cellURL(d.link.URL)
 		if note != "" {
@@ -162,17 +157,14 @@ func (d *draft) checkURL() (err error) {
 		err = checkHost(d.link.URL)
 	}
 
-	// The column of the URL may be an added one.
-	if d.basis != nil {
-		d.basis.URL = d.link.URL
-	}
+	d.basis.URL = d.link.URL
 	return err
 }
 
-// setAll reads the cells of the added columns, or of the others.
-func (d *draft) setAll(added bool) error {
+// setAll reads the cells of the remapped columns, or of the others.
+func (d *draft) setAll(remapped bool) error {
 	for _, at := range d.c.used {
-		if at >= len(d.cells) || d.c.about[at].added != added {
+		if at >= len(d.cells) || d.c.about[at].remapped != remapped {
 			continue
 		}
 
@@ -184,9 +176,6 @@ func (d *draft) setAll(added bool) error {
 
 		t := d.m.tallyOf(d.c, at)
 		t.offerExample(cell)
-		if added {
-			d.keepBasis()
-		}
 
 		if err := d.set(at, field, cell); err != nil {
 			switch {
@@ -199,14 +188,6 @@ func (d *draft) setAll(added bool) error {
 		}
 	}
 	return nil
-}
-
-// keepBasis must precede every change to the link that earlier releases did not make, see
-// Row.Basis.
-func (d *draft) keepBasis() {
-	if d.basis == nil {
-		d.basis = new(d.link)
-	}
 }
 
 // addNote adds a note about the row.
@@ -229,11 +210,12 @@ func (d *draft) isFailed(field, cell string) bool {
 	return rowfile.IsError(cell) && !d.c.verbatim && d.m.takes(d.c, field) && (!d.c.exact || field == fieldPassword)
 }
 
-// isReformatted reports whether a link would get 1001.0 as its key or its password instead of 1001, or would lose
-// visits such as 1.2E+6. A key such as 2.0 is rather a version, unless its column begins with such a number.
+// isReformatted reports whether a link would get 1001.0 as its key or its password instead of 1001. That cannot happen
+// to a JSON string or in a workbook. A key such as 2.0 is rather a version, unless its column begins with such a number.
 func (d *draft) isReformatted(at int, field, cell string) bool {
 	c := d.c
-	if !rowfile.IsDecimal(cell) && !rowfile.IsGrouped(cell) || c.verbatim || c.about[at].chosen || !d.m.takes(c, field) {
+	isText := c.verbatim || c.typed && !c.about[at].isFraction || d.m.isSheet
+	if !rowfile.IsDecimal(cell) && !rowfile.IsGrouped(cell) || isText || c.about[at].chosen || !d.m.takes(c, field) {
 		return false
 	}
 
@@ -242,9 +224,6 @@ func (d *draft) isReformatted(at int, field, cell string) bool {
 		short := c.cell(d.cells, fieldShort)
 		isVersion := len(cell) <= len("99.0") && !rowfile.IsDecimal(d.m.tallyOf(c, at).Example)
 		return !isVersion && !strings.HasSuffix(short, "/"+cell) && (field == fieldAlias || unmangled(cell, short) == cell)
-	case fieldVisits, fieldTotal:
-		_, err := countOf(cell)
-		return err != nil
 	}
 	return field == fieldPassword
 }
@@ -260,7 +239,6 @@ func (d *draft) includeLastDay() {
 		return
 	}
 	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !number().MatchString(cell) {
-		d.keepBasis()
 		d.link.ExpiresAt = end
 		d.addNote("the link works until the end of its last day, 24:00 UTC")
 	}
@@ -329,21 +307,6 @@ func (d *draft) setForward(field, cell string) error {
 // saysDisabled reports whether a cell of a column such as disabled pauses its link.
 func saysDisabled(cell string) bool {
 	return !isUnset(cell) && (isFlag(cell) || !isLive(cell))
-}
-
-// tidyLink gives a link its default domain, and a title that the API accepts. It reports
-// whether it has shortened that.
-func (m *mapping) tidyLink(link *client.NewLink) (shortened bool) {
-	if !m.Restore { // see restoredDomain
-		link.Domain = cmp.Or(link.Domain, m.Domain)
-	}
-
-	link.Title = strings.Map(spaceForControl, link.Title)
-	shortened = utf8.RuneCountInString(link.Title) > maxTitle
-	if shortened {
-		link.Title = string([]rune(link.Title)[:maxTitle-1]) + "…"
-	}
-	return shortened
 }
 
 // spaceForControl replaces control characters with spaces, so that a title stays on one line.

@@ -35,10 +35,6 @@ func TestACellIsTheTarget(t *testing.T) {
 				check.NoError(t, rows[0].Fault)
 				check.Equal(t, rows[0].Link.URL, target)
 				check.Contains(t, strings.Join(f.Notes(), "\n"), notePunctuation)
-
-				// Earlier releases derived the row's key from the trimmed URL.
-				trimmed, _ := pastedURL(target)
-				check.Equal(t, rows[0].Basis().URL, trimmed)
 			})
 		}
 	}
@@ -111,54 +107,6 @@ func TestAnEndingOfTheHeaderIsPadding(t *testing.T) {
 			check.Contains(t, strings.Join(f.Notes(), "\n"), "the header ends with")
 		})
 	}
-}
-
-// Releases up to 0.12.0 read the padding as a part of the last column. A row must keep the idempotency key
-// that they gave it, also in a file of rejected rows, or another import would create a second link.
-func TestPaddingStaysInTheIdempotencyKey(t *testing.T) {
-	for file, wantRest := range map[string]string{
-		"url,note;;\nhttps://a.test/x,row 1;;\n":      "note;;=row 1;;",
-		"url,note;;\r\nhttps://a.test/x,a;b;\r\n":     "note;;=a;b;",
-		"url,note;;\nhttps://a.test/x,;;\n":           "note;;=;;",
-		"url,title;;\nhttps://a.test/x,A;;\n":         "title;;=A;;",
-		"Ziel,title;;\nhttps://a.test/x,A;;\n":        "title;;=A;;",
-		"note,url;;\nrow 1,https://a.test/x;;\n":      "note=row 1",
-		"url,password;;\nhttps://a.test/x,secret12;;": "",
-	} {
-		t.Run(file, func(t *testing.T) {
-			f, rows, err := readRows(strings.NewReader(file), Options{})
-			check.NoError(t, err)
-
-			var rejects strings.Builder
-			check.NoError(t, f.Rejects(&rejects).Add(rows[0], "busy"))
-			_, rejected, err := readRows(strings.NewReader(rejects.String()), Options{})
-			check.NoError(t, err)
-
-			for _, row := range append(rows, rejected...) {
-				check.NoError(t, row.Fault)
-				check.Equal(t, row.Link.URL, "https://a.test/x")
-				check.Equal(t, row.Basis().URL, "https://a.test/x")
-				check.Equal(t, row.Basis().Title, "")
-				check.Equal(t, strings.Join(row.Rest, "|"), wantRest)
-			}
-		})
-	}
-}
-
-// Releases up to 0.14.0 kept the quotes beside the byte-order mark of a joined file.
-func TestMarkStaysInTheIdempotencyKey(t *testing.T) {
-	_, rows, err := readRows(strings.NewReader("title,url\n\ufeff\"A\",https://a.test/\n"), Options{})
-	check.NoError(t, err)
-	check.Equal(t, rows[0].Link.Title, "A")
-	check.Equal(t, rows[0].Basis().Title, `"A"`)
-
-	_, rows, err = readRows(strings.NewReader("note,url\n\ufeff\"new\",https://a.test/\n"), Options{})
-	check.NoError(t, err)
-	check.Equal(t, strings.Join(rows[0].Rest, "|"), `note="new"`)
-
-	_, rows, err = readRows(strings.NewReader("Spring\n\ufeff\"note\",\"url\"\nnew,https://a.test/\n"), Options{})
-	check.NoError(t, err)
-	check.Equal(t, strings.Join(rows[0].Rest, "|"), `"note"=new`)
 }
 
 func TestAQuotedHeaderWithOneKnownNameHasPadding(t *testing.T) {

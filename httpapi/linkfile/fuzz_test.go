@@ -88,12 +88,12 @@ func checkImport(t *testing.T, file string, o Options) {
 	switch r := r.source.(type) {
 	case *document:
 		sources = ""
-	case *tableRows:
+	case *layout:
 		// A quote that opens a cell may be closed by one in another row.
 		rejected = rejected && !slices.ContainsFunc(entries, func(e Row) bool {
 			return e.Fault != nil && bytes.ContainsRune(e.Source, '"')
 		})
-		if r.reasons || r.Comma == '\t' {
+		if r.rejected || r.Comma == '\t' {
 			sources = ""
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/internal/textfile"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // linksOf returns the links that a cluster would create from a file, with all their fields.
@@ -55,7 +56,6 @@ func TestHeaderIsFoundBeforeTheURLs(t *testing.T) {
 		"quoted rows":        {"\"Name,Page\"\n\"B,TBD\"\n\"A,https://a.test/\"\n", titled},
 		"many empty rows":    {strings.Repeat(",\n", 40) + "Name,Page\n" + strings.Repeat(",\n", 40) + "A,https://a.test/\n", titled},
 		"few URLs":           {"Was,Ziel\nx,https://a.test/\n" + strings.Repeat("y,TBD\n", 40), bare},
-		"a second table":     {"Name,Page,Who,Slug\nA,https://a.test/,,\n\nName,URL,Tags,Slug\n,,,\n", titled},
 		"a URL in a hint":    {"Name,Page\nsee the list at https://b.test/ first,\nA,https://a.test/\n", titled},
 		"names with colons":  {"Title,Was:,Page:\nB,x,TBD\nA,y,https://a.test/\n", titled},
 		"only colons":        {"Was:,Page:\nx,https://a.test/\n", bare},
@@ -99,11 +99,35 @@ func TestHeaderInDoubtIsRefused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", file, err, want)
 		}
+	}
 
-		got, err := linksOf(file, Options{Map: map[string]string{"Page": "url"}})
-		if err != nil || !strings.Contains(got, "expires_at") {
-			t.Errorf("%q with a mapped column: got %q, %v; want a link that expires", file, got, err)
-		}
+	got, err := linksOf("Page,Valid until,\nTBD,2031-01-01,ask Bo\nhttps://a.test/,2031-01-01,done\n", Options{Map: map[string]string{"Page": "url"}})
+	check.NoError(t, err)
+	check.Contains(t, got, "expires_at")
+}
+
+func TestASecondHeaderWithOtherColumnsStopsTheFile(t *testing.T) {
+	const table = "alias,url,title\nmenu,https://a.test/,Lunch\n"
+	for _, file := range []string{
+		table + "alias,url,password",
+		table + "Kurz,Ziel,password",
+		table + "Kurz,url,Kennwort",
+		table + "Kurz,url,Intern",
+		table + "alias;url;title",
+		table + "alias,url,title,password",
+		table + "alias,url,title;",
+		"Ziel,Titel\nhttps://a.test/,Lunch\nZiel,Kennwort",
+		"reason,url,title\nbusy,https://a.test/,Lunch\nreason,url,password",
+		strings.Repeat("https://a.test/\n", 2000) + "url,password",
+	} {
+		_, err := linksOf(file+"\n", Options{})
+		check.Contains(t, fmt.Sprint(err), fmt.Sprintf("line %d is a ", strings.Count(file, "\n")+1))
+	}
+
+	for _, line := range []string{"Links,,", "code,,Spring", "link,a.test/x,Name", "menu2,TBD,Links"} {
+		_, rows, err := readRows(strings.NewReader(table+line+"\n"), Options{})
+		check.NoError(t, err)
+		check.Equal(t, len(rows), 2)
 	}
 }
 
@@ -204,9 +228,15 @@ func TestUntidyTableGivesTheSameLinks(t *testing.T) {
 		header[urls] = "URL"
 		clean := string(textfile.CSVLine(comma, header...))
 
+		// A row of hints that has the name of a column cannot be told from a second header.
+		hasNames := rapid.Bool().Draw(t, "hints with names")
+		hint := func(c sheetColumn) string {
+			return pick(slices.DeleteFunc(slices.Clone(c.hints), func(hint string) bool { return !hasNames && usualField(normal(hint)) != "" }))
+		}
+
 		for range rapid.IntRange(1, 7).Draw(t, "links") {
 			for range rapid.IntRange(0, 2).Draw(t, "other rows") {
-				hints := line(func(c sheetColumn) string { return pick(c.hints) })
+				hints := line(hint)
 				untidy += pick([]string{hints, hints, blank, "\n"})
 			}
 			link := line(func(c sheetColumn) string { return pick(c.values) })
@@ -220,8 +250,12 @@ func TestUntidyTableGivesTheSameLinks(t *testing.T) {
 			t.Fatalf("the clean table has no links: %v\n%s", err, clean)
 		}
 
-		tables++
 		got, err := linksOf(untidy, o)
+		if err != nil && hasNames && strings.Contains(err.Error(), "second header row") {
+			return
+		}
+
+		tables++
 		if err != nil {
 			refused++
 		} else if got != want {

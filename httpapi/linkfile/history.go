@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -11,15 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// past is what a row says about the history of its link, such as the creation time, the owner and the visits. If one of
-// these values cannot be parsed, the row is still imported, with a note, because the link works without its history.
-// The exception is a link with a visit limit: if its visit count cannot be parsed, the row is refused.
+// past is what a row says about the history of its link, such as the creation time, the owner and the visits. Neither the
+// creation time nor the visits can be added later, so a row in which they cannot be parsed creates no link. For the other
+// values, a note suffices.
 type past struct {
 	created, updated time.Time
 	owner            string
 	creator, updater string
 	visits, total    int
 	badCount         error
+	lost             error // why a value that the link should keep cannot be read
 	faultIfNew       error // see Row.FaultIfNew
 	badUpdate        bool  // updated cannot be read
 	matters          bool  // the row has a date, an owner or visits
@@ -72,15 +74,27 @@ func (p *past) set(d *draft, at int, field, cell string) {
 	}
 
 	p.matters = p.matters || cell != "0"
-	if err != nil && d.m.KeepHistory {
-		d.addNote(fmt.Sprintf("%q is not kept: %v", clip(d.c.label(at)), err))
+	switch name := d.c.label(at); {
+	case err == nil || !d.m.KeepHistory:
+	case field == fieldCreated, field == fieldTotal, field == fieldVisits && !d.c.has(fieldTotal):
+		err = fmt.Errorf("%s %q: %w", clip(name), clip(cell), err)
+		if field == fieldCreated || !d.c.has(fieldLimit) || field == fieldTotal && d.c.has(fieldVisits) { // see limitsLink
+			err = advise(err, ignoreAdvice(name))
+		}
+		p.lost = cmp.Or(p.lost, err)
+	default:
+		d.addNote(fmt.Sprintf("%q is not kept: %v", clip(name), err))
 	}
 }
 
 func (d *draft) pastTimeIn(column int, cell string) (time.Time, error) {
 	at, err := d.timeIn(column, cell)
-	if err == nil && !at.IsZero() && (at.Unix() <= 0 || at.After(d.m.Now.Add(clockSkew))) {
+	switch {
+	case err != nil || at.IsZero():
+	case at.Unix() <= 0 || at.After(d.m.Now.AddDate(0, 0, 1)):
 		return time.Time{}, errNotPast
+	case at.After(d.m.Now.Add(clockSkew)): // a local time of today, so the link loses nothing
+		return time.Time{}, nil
 	}
 	return at, err
 }
@@ -92,6 +106,12 @@ func (d *draft) setHistory() error {
 	if err != nil {
 		return err
 	}
+
+	// A link that exists keeps its history anyway.
+	if mayExist := d.m.DomainAt != nil && d.link.Alias != ""; d.past.lost != nil && !mayExist {
+		return d.past.lost
+	}
+	d.past.faultIfNew = cmp.Or(d.past.faultIfNew, d.past.lost)
 
 	if !d.m.KeepHistory {
 		if d.past.matters {
@@ -188,6 +208,21 @@ func (d *draft) lastEdit() *time.Time {
 	return nil
 }
 
+// version returns Row.Version. Only a table that kgs has exported has one. If somebody has removed columns, the
+// apostrophes before its keys still show that.
+func (d *draft) version() *int {
+	at, key := slices.Index(d.c.names, "version"), d.c.column(fieldKey)
+	if at < 0 || max(at, key) >= len(d.cells) || d.c.typed || !d.c.exact || d.c.about[at].ignored || d.c.about[at].chosen {
+		return nil
+	}
+
+	version, err := countOf(d.cells[at])
+	if err != nil || !d.c.export && !strings.HasPrefix(d.cells[key], "'") {
+		return nil
+	}
+	return &version
+}
+
 // tellsOwner reports whether the row names an owner, or says that the link has none. Only an
 // export says that, and in JSON it does so by omitting the member.
 func (d *draft) tellsOwner() bool {
@@ -231,7 +266,6 @@ func (d *draft) shrinkLimit(used int) error {
 	case used >= d.link.MaxVisits:
 		return fmt.Errorf("the link is used up: it had %d of %d visits", used, d.link.MaxVisits)
 	}
-	d.keepBasis()
 	d.link.MaxVisits -= used
 	d.addNote("the visit limit is reduced to the visits that are left")
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/internal/textfile"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -142,10 +143,10 @@ func TestOutcomes(t *testing.T) {
 		{"Channel URL,Video URL\nhttps://a.test/,https://a.test/v\n", Options{}, "error: line 1: both"},
 		{"Destination,Link\nhttps://a.test/,https://a.test/?s=x\n", Options{}, "error: line 1: both"},
 		{"Destination,Link\nhttps://a.test/,https://b.test/go/x?to=a\n", Options{}, "error: line 1: both"},
-		{"Long URL,Link\nhttps://a.test/,https://b.test/go?to=a\n", Options{}, `refused: "Link" may be another target`},
+		{"long_url,link\nhttps://a.test/,https://b.test/go?to=a\n", Options{}, `refused: "link" may be another target`},
 		{"Post URL,Comment URL\nhttps://a.test/,https://a.test/c/1\n", Options{}, "error: line 1: both"},
 		{"Target,QR code\nhttps://a.test/,https://a.test/?s=qr\n", Options{Format: "csv"}, "error: line 1: both"},
-		{"Keyword,URL,Final\nshoes,https://a.test/,https://a.test/?s=x\n", Options{}, `refused: "Final" may be another target: use --map Final=url`},
+		{"keyword,url,Final\nshoes,https://a.test/,https://a.test/?s=x\n", Options{}, `refused: "Final" may be another target: use --map Final=url`},
 		{"Channel URL,Video URL\nhttps://b.test/,https://a.test/\n", mapping("Video URL", "url"), "2 " + a + "}\nnote: format csv; ignored columns: Channel URL"},
 		{"URL,Tagged\nhttps://a.test/x,https://a.test/x?s=1\n", Options{KeepCodes: true, Map: map[string]string{"Tagged": "url"}}, `x?s=1"}`},
 		{"url,UTM Source,utm_medium,utm_term\nhttps://a.test/?q=%2f#top,A & B,&utm_medium=c%20d,n/a\n", Options{}, `"https://a.test/?q=%2f&utm_source=A+%26+B&utm_medium=c+d#top"}`},
@@ -155,7 +156,8 @@ func TestOutcomes(t *testing.T) {
 		{"url,utm_source\nhttps://a.test/?utm_source=mail,poster\n", Options{}, `refused: utm_source "poster": the URL has utm_source=mail`},
 
 		// URLs above the header
-		{"Links,\nWebsite:,https://b.test/\n,\nNote,URL\nx,https://a.test/\n", Options{}, "error: line 2 could be a row, but the header row is below it, in line 4"},
+		{"Links,\nWebsite:,https://b.test/\n,\nNote,URL\nx,https://a.test/\n", Options{}, "note: line 4 is the header row"},
+		{"Title,Spring,\nBase URL:,https://b.test/,\nAlias,URL,Tags\nx,https://a.test/,\n", Options{}, "note: line 3 is the header row"},
 		{"Owner:;Ann\nWebsite:;https://b.test/\nZiel;Was\nhttps://a.test/;x\n", Options{}, "4 " + a + "}\nnote: the URLs are those of the column \"Ziel\""},
 		{"https://b.test/\nNote,URL\nx,https://a.test/\n", Options{}, "error: line 1 could be a row, but the header row is below it, in line 2"},
 		{"Owner,Ann\nWebsite,https://b.test/\n,\nTitle,URL\n,https://a.test/\n", Options{}, "error: line 2 could be a row, but the header row is below it, in line 4"},
@@ -241,7 +243,14 @@ func TestOutcomes(t *testing.T) {
 		{"url,Visit Limit,Times used\nhttps://a.test/,10,3\n", Options{}, `"Times used" may be the visits`},
 		{"url,Active From,Visit Limit\nhttps://a.test/,2031-01-01,5\n", Options{}, `"not_before":"2031-01-01T00:00:00Z","max_visits":5}`},
 		{"url,created,owner\nhttps://a.test/,2026-01-01,ann\n", Options{}, "2 " + a + "}\nnote: " + noteNoHistory},
-		{"url,created,clicks\nhttps://a.test/,1/2/2026,many\n", admin, "2 " + a + "}\nnote: in line 2, \"created\" is not kept"},
+		{"url,created,clicks\nhttps://a.test/,1/2/2026,many\n", admin, "or 2027-01-31, or use --ignore created"},
+		{"url,clicks\nhttps://a.test/,1.500\n", admin, `2 refused: clicks "1.500": want a number like 1000, or use --ignore clicks`},
+		{"url,created,clicks\nhttps://a.test/,1/2/2026,many\n", Options{KeepHistory: true, Ignore: []string{"created", "clicks"}}, "2 " + a + "}"},
+		{"url,created\nhttps://a.test/," + today.Add(2*time.Hour).Format(time.DateTime) + "\n", admin, "2 " + a + "}"},
+		{`{"1.0":"https://a.test/","2.0":"https://a.test/"}`, Options{KeepCodes: true}, a + `,"alias":"1.0"}`},
+		{a + `,"slug":"1001.0","password":"1.200"}`, Options{KeepCodes: true}, `"alias":"1001.0"`},
+		{a + `,"slug":"1001.0"}` + "\n" + a + `,"slug":1002.0}`, Options{KeepCodes: true}, `2 refused: slug "1002.0": a spreadsheet`},
+		{"// ours\n[\n{\n\"url\":\"https://a.test/\",\n\"expires_at\":null\n}\n]", Options{}, "error: line 2: the JSON starts here"},
 		{"url,created\nhttps://a.test/,2027-01-01\n", admin, "want a time in the past"},
 		{"url,owner\nhttps://a.test/,ann\n", Options{KeepHistory: true, Owner: "bob"}, `"history":{"owner":"bob"}`},
 		{"https://a.test/\n", Options{KeepHistory: true, Owner: "bob"}, `"history":{"owner":"bob"}`},
@@ -299,26 +308,6 @@ func TestLastPage(t *testing.T) {
 	} {
 		if got := describe(file, Options{}); strings.Contains(got, "first page") || strings.Contains(got, "refused") {
 			t.Errorf("%s: want no %q and no %q in it, got:\n%s", file, "first page", "refused", got)
-		}
-	}
-}
-
-// The wanted links are those that earlier releases made of the files.
-func TestBasisNeverChanges(t *testing.T) {
-	const a = `{"url":"https://a.test/"`
-	for file, want := range map[string]string{
-		"url,Title,Visit Limit,Expiry,Created,iOS\nhttps://a.test/),A,5,2031-01-01,2026-01-01,https://b.test/\n": a + `,"title":"A"}`,
-		a + `,"title":" A ","max_visits":10,"visits":9,"owner":"ann"}`:                                           a + `,"title":" A ","max_visits":10}`,
-		`{"originalURL":"https://a.test/","shortURL":"https://go.test/k","skipQS":false,"redirectType":301}`:     a + `,"domain":"go.test","redirect":301}`,
-		"url,Valid until,utm_source\nhttps://a.test/,2031-01-01,mail\n":                                          a + `,"expires_at":"2031-01-01T00:00:00Z"}`,
-		"url,Custom domain\nhttps://a.test/,go.test\n":                                                           a + "}",
-	} {
-		for _, isAdmin := range []bool{false, true} {
-			_, rows, err := readRows(strings.NewReader(file), Options{KeepDomains: true, KeepHistory: isAdmin})
-			if err != nil || rows[0].Fault != nil || string(jsonLine(rows[0].Basis())) != want+"\n" {
-				t.Errorf("%s: got %v, %v, %s; want %q and no errors",
-					file, err, rows[0].Fault, jsonLine(rows[0].Basis()), want+"\n")
-			}
 		}
 	}
 }

@@ -33,20 +33,26 @@ func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 	}
 
 	t.findDialect(p.Lines)
-	t.rejected = t.reasons
-	t.pasted = m.mayBePasted(t.columns)
+	t.Vocabulary = m.vocabulary()
+	if t.rejected { // a line with a reason was judged in its own file
+		t.IsData = func(row []byte) bool {
+			return !isReason(strings.Trim(string(row[:rowfile.FieldEnd(row, t.Comma)]), `"`+rowfile.Separators))
+		}
+	}
+	t.Main = t.column(fieldURL)
+	t.pasted = t.product == generic && !t.exact && !t.has(fieldShort) && m.Format != "urls" // not written by a program
 	m.bind(t.columns)
-	if t.reasons {
+	if t.rejected {
 		m.excuseNames()
 	}
 
-	quiet, _ := newMapping(m.Options) // the options are valid
-	rows := &tableRows{layout: *t, m: m, quiet: quiet}
-	rows.Start(l, t.firstLine)
-	if p.Padded != nil {
-		rows.padded = m.paddedLayout(p.Padded, t)
-	}
-	return rows, m.checkColumns()
+	t.m = m
+	t.Start(l, t.firstLine)
+	return t, m.checkColumns()
+}
+
+func (m *mapping) vocabulary() rowfile.Vocabulary {
+	return rowfile.Vocabulary{Meanings: m.meanings, IsData: hasURL, IsValue: isTarget}
 }
 
 // meanings returns what the cells of a row mean if the row is the header.
@@ -54,7 +60,7 @@ func (m *mapping) meanings(cells []string) []rowfile.Meaning {
 	t := m.layoutOf(&rowfile.Header{Names: cells})
 
 	meanings := make([]rowfile.Meaning, len(cells))
-	if t.reasons && t.has(fieldURL) {
+	if t.rejected && t.has(fieldURL) {
 		meanings[0] = rowfile.Chosen
 	}
 	for i := range t.names {
@@ -92,32 +98,26 @@ func (m *mapping) meaningOf(c *columns, column int) (meaning rowfile.Meaning) {
 
 // layoutOf returns the layout of the table below a header.
 func (m *mapping) layoutOf(h *rowfile.Header) *layout {
-	t := &layout{
-		Table:     rowfile.Table{Dialect: rowfile.Dialect{Comma: h.Comma}, Width: len(h.Names), IsWrapped: h.IsWrapped},
-		reasons:   len(h.Names) > 1 && isReason(h.Names[0]),
-		firstLine: h.End + 1,
+	t := &layout{firstLine: h.End + 1}
+	t.Table = rowfile.Table{Dialect: rowfile.Dialect{Comma: h.Comma}, Width: len(h.Names), IsWrapped: h.IsWrapped}
+
+	t.Names = h.Names
+	hasReasons := len(h.Names) > 1 && isReason(h.Names[0])
+	if hasReasons {
+		t.Names = h.Names[1:]
 	}
+
+	t.columns, _ = m.columnsOf(t.Names, m.Format, false)
+	t.rejected = hasReasons
 	t.headerRow = bytes.Clone(t.withoutReason(h.Text))
-
-	names := h.Names
-	if t.reasons {
-		names = names[1:]
-	}
-	t.Names = names
-	t.columns, _ = m.columnsOf(names, m.Format, false)
 	return t
-}
-
-// mayBePasted reports whether a person may have filled in the URLs of a table, rather than a program.
-func (m *mapping) mayBePasted(c *columns) bool {
-	return c.product == generic && !c.exact && !c.has(fieldShort) && m.Format != "urls"
 }
 
 // findTable returns the layout of a table. It returns nil for a list of URLs, and an error if the text is a
 // table that cannot be read.
 func (m *mapping) findTable(p *rowfile.Preview) (*layout, error) {
 	line := p.Number(0)
-	h, err := p.FindHeader(rowfile.Vocabulary{Meanings: m.meanings, IsData: hasURL, IsValue: isTarget})
+	h, err := p.FindHeader(m.vocabulary())
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func (m *mapping) findTable(p *rowfile.Preview) (*layout, error) {
 	}
 
 	t, rows := m.layoutOf(h), p.Below(h)
-	if name := h.Names[0]; t.reasons && m.fieldOf(name) != "" && !slices.ContainsFunc(t.names, isReason) {
+	if name := h.Names[0]; t.rejected && m.fieldOf(name) != "" && !slices.ContainsFunc(t.names, isReason) {
 		return nil, fmt.Errorf("line %d: a first column %q is read as the reasons of rejected rows: to import it, rename or move it", h.Line, name)
 	}
 	if t.has(fieldURL) && !t.isNarrow(rows) {
@@ -225,7 +225,7 @@ func (t *layout) splitAll(rows [][]byte) (all [][]string) {
 func (t *layout) isNarrow(rows [][]byte) bool {
 	isNamed := func(name string) bool { return strings.Trim(name, spaces) != "" }
 	named := slices.IndexFunc(t.names, isNamed)
-	if t.reasons || slices.ContainsFunc(t.names[named+1:], isNamed) {
+	if t.rejected || slices.ContainsFunc(t.names[named+1:], isNamed) {
 		return false
 	}
 	if len(t.names) == 1 {
@@ -237,13 +237,14 @@ func (t *layout) isNarrow(rows [][]byte) bool {
 	})
 }
 
-// commonFields may occur twice in a table that is not an export of kgs.
-var commonFields = []string{fieldRules, fieldDomain, fieldHash}
+// uniqueFields must not occur twice under the same name. Others, such as created_at, do in a join of tables.
+var uniqueFields = []string{fieldURL, fieldKey, fieldAlias, fieldCode, fieldCustom, fieldShort, fieldTitle, fieldTags,
+	fieldRedirect, fieldExpires, fieldStarts, fieldLimit, fieldVisits, fieldForward, fieldDisabled, fieldLocked, fieldPassword}
 
 // duplicate returns the name of a column that occurs twice, or "".
 func (t *layout) duplicate() string {
 	for i, name := range t.names {
-		isUsed := t.fields[i] != "" && !t.about[i].added && (t.export || !slices.Contains(commonFields, t.fields[i]))
+		isUsed := t.fields[i] != "" && !t.about[i].remapped && (t.export || slices.Contains(uniqueFields, t.fields[i]))
 		if isUsed && slices.ContainsFunc(t.names[i+1:], func(other string) bool {
 			return normal(other) == normal(name)
 		}) {

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
@@ -66,6 +68,11 @@ type Options struct {
 
 	Now time.Time // to tell the past from the future; default: the time of this machine
 
+	// A workbook is refused with a *ChoiceError if it needs one of these options.
+	Sheet      string // the name of the sheet to read, if several have links
+	AnySheet   bool   // read one of them, preferably the selected one
+	HiddenRows *bool  // whether to read the rows that are hidden or filtered out
+
 	Workbook xlsx.Limits
 }
 
@@ -90,30 +97,32 @@ type Row struct {
 	// LastEdit is when the link had last been edited as the row was written: the zero time for
 	// never, and nil if the row does not tell. It is only set with Options.DomainAt.
 	LastEdit *time.Time
+	// Version is that of the link when 'kgs links export --spreadsheet' wrote the row; nil without Options.Restore.
+	Version *int
 
-	padding string          // removed from Source; a rejected row gets it back, to keep its idempotency key
-	basis   *client.NewLink // nil: the same as Link
+	basis   *client.NewLink // see draft.basis; nil: the same as Link
 	targets targets         // see RulesOver
 	further []place         // the short URLs of the row besides that of Link
 }
 
-// Basis returns the link from which every release derives the row's idempotency key, so it must
-// not change. It leaves out the history, and whatever the first release did not read.
+// Basis returns the link from which the row's idempotency key is derived, together with Rest.
 func (r Row) Basis() client.NewLink {
 	link := *cmp.Or(r.basis, &r.Link)
+	link.Domain = r.Link.Domain
 	link.Alias = r.Link.Alias
+	link.Password = r.Link.Password
 	link.History = client.LinkHistory{}
-	link.IdempotencyKey = ""
 	return link
 }
 
 // File is a file of links.
 type File struct {
 	source
-	m     *mapping
-	rows  int
-	links int        // rows without a fault
-	sheet *sheetText // nil unless the file is a workbook
+	m      *mapping
+	rows   int
+	links  int          // rows without a fault
+	sheet  *sheetText   // nil unless the file is a workbook
+	hidden map[int]bool // the lines that must not be read unless Options.HiddenRows says so
 
 	row        Row // the last one that was read
 	successors successors
@@ -140,14 +149,17 @@ func (f *File) readRow() (row Row, err error) {
 	}
 
 	f.links++
-	if m.tidyLink(&row.Link) {
+	if !m.Restore { // see restoredDomain
+		row.Link.Domain = cmp.Or(row.Link.Domain, m.Domain)
+	}
+
+	row.Link.Title = strings.Map(spaceForControl, row.Link.Title)
+	if utf8.RuneCountInString(row.Link.Title) > maxTitle {
+		row.Link.Title = string([]rune(row.Link.Title)[:maxTitle-1]) + "…"
 		m.count(row.Line, fmt.Sprintf("the title is shortened to %d characters", maxTitle))
 	}
 	if !f.IsExport() && hasTemplate(row.Link) {
 		m.count(row.Line, noteTemplate)
-	}
-	if row.basis != nil {
-		m.tidyLink(row.basis)
 	}
 	if m.Owner != "" {
 		row.Link.History.Owner = &m.Owner
@@ -173,10 +185,14 @@ func (f *File) read() error {
 	}
 
 	r := f.m.queue.next()
-	*row = Row{Line: r.line, Source: r.source, Fault: r.fault}
-	if r.padded != nil {
-		row.padding = r.padded.Padding()
+	for ; r.err == nil && f.hidden[r.line]; r = f.m.queue.next() {
+		if f.m.HiddenRows == nil {
+			return atLine(r.line, errHiddenRow)
+		}
+		f.m.count(r.line, "the row is hidden or filtered out, and so is not imported")
 	}
+
+	*row = Row{Line: r.line, Source: r.source, Fault: r.fault}
 	if r.err == nil && r.fault == nil {
 		f.convert(r, row)
 	}
@@ -260,6 +276,9 @@ func Open(r io.Reader, o Options) (*File, error) {
 	raw := bufio.NewReaderSize(r, rowfile.BufferSize)
 	if rowfile.IsWorkbook(raw) {
 		return openWorkbook(raw, o)
+	}
+	if o.Sheet != "" {
+		return nil, advise(errors.New("the file is no workbook"), Advice{Option: "sheet", Value: o.Sheet, IsOff: true})
 	}
 
 	text, err := rowfile.Decode(raw)

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/lazy"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
@@ -22,11 +22,7 @@ type urlList struct {
 
 func (m *mapping) openList(l *rowfile.Lines, p *rowfile.Preview) (source, error) {
 	urls := 0
-	for i, line := range p.Lines {
-		// Indented JSON has only a bracket in its first line.
-		if i < rowfile.HeaderRows && rowfile.IsJSON(bytes.Join(p.Lines[i:min(i+2, len(p.Lines))], nil)) {
-			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", p.Number(i))
-		}
+	for _, line := range p.Lines {
 		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) ||
 			hostName().MatchString(target) {
 			urls++
@@ -44,7 +40,14 @@ func (m *mapping) openList(l *rowfile.Lines, p *rowfile.Preview) (source, error)
 	return urlList{m: m, lines: l}, m.checkNames()
 }
 
-func (u urlList) next() record { return nextLine(u.lines) }
+func (u urlList) next() record {
+	r := nextLine(u.lines)
+	if r.err == nil && !u.exact && !hasURL(r.source) { // a table may have been appended
+		noHeader := rowfile.FirstHeader{Vocabulary: u.m.vocabulary(), Main: math.MaxInt}
+		_, r.err = noHeader.IsRepeatedBy(r.line, r.source, nil)
+	}
+	return r
+}
 
 func (u urlList) convert(_ record, row *Row) {
 	row.Link.URL = string(row.Source)
@@ -53,14 +56,12 @@ func (u urlList) convert(_ record, row *Row) {
 	}
 
 	line := strings.Trim(row.Link.URL, spaces)
-	trimmed, err := pastedURL(row.Link.URL)
-	row.Link.URL, row.Fault = trimmed, err
+	row.Link.URL, row.Fault = pastedURL(row.Link.URL)
 
 	// Quotes around the whole line say where the URL ends, as in a table.
 	note := ""
 	if cell := string(rowfile.Unquoted([]byte(line))); u.cells || cell != line {
 		row.Link.URL, note, row.Fault = cellURL(strings.Trim(cell, spaces))
-		row.basis = &client.NewLink{URL: trimmed}
 	}
 	if strings.Contains(row.Link.URL, `"`) && quotedCells().MatchString(line) {
 		row.Fault = errNoHeader
@@ -148,16 +149,13 @@ func isBare(text string) bool {
 	return last == '/' || '0' <= last && last <= '9' || 'a' <= last && last <= 'z' || 'A' <= last && last <= 'Z'
 }
 
-// bullet matches what people and programs write before the items of a list.
-var bullet = lazy.Regexp(`^([-*•·>]|\d{1,4}[.)])\s+`)
-
 // maxWrapped is twice the length of the longest URL. unwrap counts the brackets again for each
 // one that it removes.
 const maxWrapped = 4096
 
 // unwrap removes the bullet, quotes, brackets, commas and semicolons around a URL.
 func unwrap(text string) string {
-	text = strings.Trim(bullet().ReplaceAllString(strings.Trim(text, spaces), ""), spaces)
+	text = rowfile.WithoutBullet(text)
 	for {
 		before := text
 		text = strings.TrimRight(text, ",;"+spaces)

@@ -41,6 +41,7 @@ func (s *objects) read(text []byte) (object, error) {
 	o.cells = make([]string, 0, len(s.names))
 	names := s.names[:0]
 	flagAlias := false
+	var fractions []int
 	s.shape = s.shape[:0]
 	var add func(prefix string, text []byte)
 	add = func(prefix string, text []byte) {
@@ -55,6 +56,10 @@ func (s *objects) read(text []byte) (object, error) {
 				add(name+".", value)
 			default:
 				flagAlias = flagAlias || name == fieldAlias && (value[0] == 't' || value[0] == 'f')
+				if '0' <= value[0] && value[0] <= '9' && bytes.ContainsAny(value, ".eE") {
+					fractions = append(fractions, len(names))
+					s.shape = append(s.shape, 0xfd)
+				}
 				names, o.cells = append(names, name), append(o.cells, jsonscan.Text(value))
 				s.shape = append(append(s.shape, name...), 0xff) // no name has that byte
 			}
@@ -73,6 +78,9 @@ func (s *objects) read(text []byte) (object, error) {
 	o.columns = s.shapes[string(s.shape)]
 	if o.columns == nil {
 		o.columns = s.columnsOf(slices.Clone(names), flagAlias)
+		for _, at := range fractions {
+			o.about[at].isFraction = true
+		}
 	}
 
 	return o, nil

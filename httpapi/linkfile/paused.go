@@ -43,7 +43,6 @@ func (d *draft) readStatus() {
 	for at := range d.cells {
 		switch {
 		case d.hasStatus(at, pausedWords):
-			d.keepBasis()
 			d.link.Paused = true
 		case d.m.Restore && d.hasStatus(at, activeWords):
 			d.active = true

@@ -71,7 +71,7 @@ func TestSlashesBesideOtherColumns(t *testing.T) {
 		"short_url,url,custom_link\ngo/a,https://a.test/,b\ngo/c,https://a.test/,\n":                        "b a c",
 		"short_url,url,slug\ngo/a,https://a.test/,a\nto/b,https://a.test/,b\n":                              "a b",
 		"short_url,url,domain\ngo/a,https://a.test/,go\nto/b,https://a.test/,to\n":                          "a b",
-		"short_url,url\nname,target\ngo/a,https://a.test/\n":                                                "name a",
+		"short_url,url\nnome,soon\ngo/a,https://a.test/\n":                                                  "nome a",
 	} {
 		check.Equal(t, keptCodes(t, file), want)
 	}

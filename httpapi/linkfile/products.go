@@ -9,10 +9,7 @@ type product struct {
 	// Each of signs is a set of columns that identifies the product. A name after = must
 	// occur in exactly this spelling, which people do not type.
 	signs [][]string
-	// typedSigns are sets that people also type. Such a table is none of any product, but the idempotency
-	// keys of its rows are those of this one, see Row.Basis.
-	typedSigns [][]string
-	// fields are names with another meaning than in Fields. They must not change, see Row.Basis.
+	// fields are names with another meaning than in Fields.
 	fields map[string]string
 	// harmless are columns that look as if they could change a link, but do not. A name
 	// includes its nested members.
@@ -61,8 +58,7 @@ var products = []*product{
 			{"longurl", "shorturl", "createdat", "title", "tags", "visits"},
 			{"originalurl", "shortcode", "datecreated"},
 		},
-		typedSigns: [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}},
-		redirects:  []string{"hasredirectrules"},
+		redirects: []string{"hasredirectrules"},
 	},
 	{
 		// The table yourls_url. The columns source and target are those of the plugin,
@@ -72,8 +68,7 @@ var products = []*product{
 			{"=keyword", "=url"}, {"keyword", "url", "timestamp"}, {"keyword", "url", "ip"}, {"source", "target"},
 			{"=shorturl", "url", "clicks"}, {"shorturl", "url", "timestamp"},
 		},
-		typedSigns: [][]string{{"keyword", "url"}, {"shorturl", "url", "clicks"}},
-		fields:     map[string]string{"source": fieldShort},
+		fields: map[string]string{"source": fieldShort},
 	},
 	{ // all links, selected links, and the API: support.bitly.com, dev.bitly.com
 		name:       "bitly",
@@ -83,9 +78,8 @@ var products = []*product{
 			{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"},
 			{"=long_url", "link"}, {"longurl", "link", "customlink"}, {"longurl", "link", "createdat"}, {"longurl", "link", "datecreated"},
 		},
-		typedSigns: [][]string{{"longurl", "link"}},
-		harmless:   []string{"references"},
-		redirects:  []string{"deeplinks"},
+		harmless:  []string{"references"},
+		redirects: []string{"deeplinks"},
 	},
 	{ // CSV and API: github.com/dubinc/dub
 		name:      "dub",
@@ -128,21 +122,18 @@ var products = []*product{
 }
 
 // productOf returns the product of a format, or if format is "", the first one whose signs match.
-// lookalike is the product whose typedSigns match instead, or nil.
-func productOf(has map[string]int, format string) (p, lookalike *product) {
+// hasTypedSign says that the typedSigns of a product match instead.
+func productOf(has map[string]int, format string) *product {
 	isIt := func(sign []string) bool {
 		return !slices.ContainsFunc(sign, func(name string) bool { return has[name] == 0 })
 	}
 
 	for _, p := range products {
-		switch {
-		case p.name == format, format == "" && slices.ContainsFunc(p.signs, isIt):
-			return p, nil
-		case format == "" && slices.ContainsFunc(p.typedSigns, isIt):
-			return generic, p
+		if p.name == format || format == "" && slices.ContainsFunc(p.signs, isIt) {
+			return p
 		}
 	}
-	return generic, nil
+	return generic
 }
 
 // ruleNames are columns of a list of redirect rules, such as source,target,code.

@@ -3,8 +3,6 @@ package linkfile
 import (
 	"iter"
 	"slices"
-
-	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // record is a row as its file has it: named cells, which have no meaning yet.
@@ -14,9 +12,8 @@ type record struct {
 	fault  error
 	object // without columns in a list of URLs
 
-	around surroundings    // in JSON
-	padded *rowfile.Record // in a table, if it had padding or byte-order marks
-	err    error           // instead of a row
+	around surroundings // in JSON
+	err    error        // instead of a row
 }
 
 // source reads one kind of file.

@@ -10,8 +10,8 @@ import (
 
 // Identical rows get different keys, also beyond the rows that are counted in memory.
 func TestRowKeys(t *testing.T) {
-	var keys rowCounter
-	defer keys.close()
+	keys := NewRowKeys("")
+	defer keys.Close()
 	for i := range uint64(RowsInMemory) {
 		keys.repeats(i)
 	}
@@ -43,14 +43,34 @@ func TestRowsAreCountedBeyondAFullTable(t *testing.T) {
 	}
 }
 
-// The wanted keys are those that 0.13.0 has stored, although it made other links of these rows.
-func TestATypedRowKeepsItsKey(t *testing.T) {
-	for file, want := range map[string]string{
-		"Short code,Long URL,Tags\n,https://a.test/x,news;mail\n": "04rtLHcBiKNp5bnt",
-		"key,url,tags\n,https://a.test/x,\"news, mail\"\n":        "539oDZqrMH9nF5NP",
+func keyOfRow(t *testing.T, file string, o Options) string {
+	_, rows, err := readRows(strings.NewReader(file), o)
+	check.NoError(t, err)
+	check.NoError(t, rows[0].Fault)
+	return check.Must(NewRowKeys("").Of(rows[0].Basis(), rows[0].Rest))
+}
+
+func TestTheKeyOfARowIgnoresHowItWasSaved(t *testing.T) {
+	want := keyOfRow(t, "url,title,expiry,note\nhttps://a.test/x,A,2099-01-31 12:00,new\n", Options{})
+	for _, file := range []string{
+		"url,title,expiry,note;;\nhttps://a.test/x,A,2099-01-31 12:00,new;;\n",
+		"Note;Name;Long URL;Expires\n\ufeff\"new\";A;https://a.test/x;31.1.2099 12:00\n",
+		"reason,url,title,expiry,note\nbusy,https://a.test/x,A,2099-01-31 12:00,new\n",
 	} {
-		_, rows, err := readRows(strings.NewReader(file), Options{})
-		check.NoError(t, err)
-		check.Equal(t, check.Must(NewRowKeys("").Of(rows[0].Basis(), rows[0].Rest)), want)
+		check.Equal(t, keyOfRow(t, file, Options{}), want)
+	}
+}
+
+// A user who follows the advice for a refused row runs the whole import again.
+func TestTheKeyOfARowIgnoresTheOptions(t *testing.T) {
+	const file = "url,Was,password,max_visits,clicks,created\nhttps://a.test/x,A,sesame,10,9,2020-01-31\n"
+	want := keyOfRow(t, file, Options{})
+	for _, o := range []Options{
+		{KeepHistory: true},
+		{Map: map[string]string{"Was": "title"}},
+		{Map: map[string]string{"password": "password", "clicks": "total_visits"}},
+		{Ignore: []string{"clicks", "created"}},
+	} {
+		check.Equal(t, keyOfRow(t, file, o), want)
 	}
 }

@@ -122,19 +122,6 @@ var ruleFields = append([]string{fieldRules}, targetFields...)
 // targets has the rules in some of the targetFields. An entry without rules is an empty cell.
 type targets map[string][]client.Rule
 
-// addTargets adds the rules for devices and countries to those of the column rules.
-func (d *draft) addTargets() {
-	if d.m.Restore {
-		d.link.Rules = d.targets.over(d.link.Rules)
-		return
-	}
-
-	// An import must repeat the link that an earlier release has made of the row.
-	for _, field := range targetFields {
-		d.link.Rules = append(slices.Clip(d.link.Rules), d.targets[field]...)
-	}
-}
-
 // toldTargets returns an entry for each of the targetFields that the row has a column for, or nil
 // if the row tells all rules.
 func (d *draft) toldTargets() targets {

@@ -259,16 +259,12 @@ func (d *draft) setDomain(host string) {
 
 	at := c.column(fieldDomain)
 	switch {
-	case at >= 0 && c.about[at].added:
+	case at >= 0 && !strings.HasSuffix("."+c.normalLabel(at), "."+fieldDomain): // such as "custom domain", which most rows lack
 		d.link.Domain = cmp.Or(s.domain, host)
 	case at >= 0 && !strings.HasPrefix(c.cell(d.cells, fieldDomain), "{"):
-		d.link.Domain, host = s.domain, s.domain
+		d.link.Domain = s.domain
 	default:
 		d.link.Domain = host
-	}
-
-	if d.basis != nil {
-		d.basis.Domain = host
 	}
 }
 

@@ -13,44 +13,26 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// layout is what Open determines about a table from its start.
+// layout reads the links in a table, by what Open has determined from its start.
 type layout struct {
 	rowfile.Table
 	*columns
+	m         *mapping
 	headerRow []byte // nil if there is none
-	reasons   bool   // the file contains rejected rows; columns does not include the reason
 	firstLine int    // the number of the line after the header, or of the first row
-}
-
-// tableRows reads the links in the records of a table.
-type tableRows struct {
-	layout
-	m      *mapping
-	padded *layout  // of the records with their padding, for the idempotency key; or nil
-	quiet  *mapping // for identify; nobody reads its notes
 }
 
 var errCutURL = errors.New("the URL contains a comma, so it needs quotes around it")
 
-func (t *tableRows) next() record {
+func (t *layout) next() record {
 	in, err := t.Next(t.cells)
 	r := record{line: in.Line, source: t.withoutReason(bytes.TrimRight(in.Text, "\r\n")), fault: in.Fault, err: err}
 	r.columns, r.cells = t.columns, in.Cells
-	if err == nil && (t.padded != nil || in.HasMarks()) {
-		r.padded = new(in)
-	}
 	return r
 }
 
-func (t *tableRows) convert(r record, row *Row) {
-	if r.padded != nil {
-		r.cells = slices.Clone(r.cells) // identify needs them after the row may have looked ahead
-	}
-
+func (t *layout) convert(r record, row *Row) {
 	t.m.convert(t.columns, r.cells, row)
-	if r.padded != nil {
-		t.identify(row, r)
-	}
 	if row.Fault == nil && t.isPadded(r, row.Link.URL) {
 		row.Link, row.Fault = client.NewLink{}, errPadded
 	}
@@ -66,7 +48,7 @@ var (
 )
 
 // isPadded reports whether the end of a line has changed the link, whose URL is target.
-func (t *tableRows) isPadded(r record, target string) bool {
+func (t *layout) isPadded(r record, target string) bool {
 	last := len(r.cells) - 1
 	field, cell := t.fields[last], strings.TrimRight(r.cells[last], spaces)
 	if field == fieldURL { // it may be trimmed
@@ -83,7 +65,7 @@ func (t *tableRows) isPadded(r record, target string) bool {
 }
 
 // cells returns the cells of a record, at most one for each column, or nil if it is blank.
-func (t *tableRows) cells(whole []byte) ([]string, error) {
+func (t *layout) cells(whole []byte) ([]string, error) {
 	record := t.withoutReason(whole)
 	cells, err := t.Cells(record)
 	if cells == nil {
@@ -124,7 +106,7 @@ func (t *tableRows) cells(whole []byte) ([]string, error) {
 
 // endsWithSeparator reports whether a record of a table with one column ends with a separator outside
 // quotes. That is probably an empty cell, but might belong to the URL.
-func (t *tableRows) endsWithSeparator(record []byte) bool {
+func (t *layout) endsWithSeparator(record []byte) bool {
 	return t.pasted && len(t.fields) == 1 && bytes.HasSuffix(bytes.TrimRight(record, blanks), []byte{t.Comma})
 }
 
@@ -151,34 +133,31 @@ func isCut(target, next string) bool {
 
 var cutURL = lazy.Regexp(`^[^,]*(@-?\d+\.\d+,-?\d+\.\d|\?[^,]*,[^ &=]*&[\w.-]+=)`)
 
-func (t *tableRows) Header() []byte {
+func (t *layout) Header() []byte {
 	header := t.headerRow
 	if header == nil {
 		header = bytes.TrimSuffix(textfile.CSVLine(t.Comma, t.names...), []byte("\n"))
-	}
-	if t.padded != nil {
-		header = slices.Concat(header, []byte(t.Padding))
 	}
 	return t.prefixed(reasonColumn, header)
 }
 
 // Reject puts the reason into the first column, which exists in rows of any length.
-func (t *tableRows) Reject(row Row, reason string) []byte {
-	record := inertRow(row.Source, t.Comma, t.product.inert || t.reasons)
+func (t *layout) Reject(row Row, reason string) []byte {
+	record := inertRow(row.Source, t.Comma, t.product.inert || t.rejected)
 	if t.Comma != '\t' { // between tabs, quotes may have no meaning
 		record = quoteSeparators(record, t.Comma)
 	}
-	return t.prefixed(textfile.Inert(reason), append(record, row.padding...))
+	return t.prefixed(textfile.Inert(reason), record)
 }
 
-func (t *tableRows) prefixed(cell string, rest []byte) []byte {
+func (t *layout) prefixed(cell string, rest []byte) []byte {
 	line := textfile.CSVLine(t.Comma, cell, "")
 	return append(append(line[:len(line)-1], rest...), '\n')
 }
 
 // withoutReason returns a record without the reason for which it was rejected.
 func (t *layout) withoutReason(record []byte) []byte {
-	if !t.reasons {
+	if !t.rejected {
 		return record
 	}
 	return record[rowfile.FieldEnd(record, t.Comma):]

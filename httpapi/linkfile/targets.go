@@ -58,7 +58,7 @@ func (t *layout) checkURLs(rows [][]string) error {
 	}
 
 	// Open has accepted the original of a file of rejected rows.
-	isCertain := t.reasons || t.product != generic || t.lookalike != nil || t.exact
+	isCertain := t.rejected || t.product != generic || t.exact
 	if !hasRival || isCertain || t.isSettled() {
 		return nil
 	}
@@ -206,7 +206,6 @@ func (m *mapping) findURLs(t *layout, rows [][]byte) error {
 	}
 
 	t.use(at, fieldURL)
-	t.about[at].added = false
 	m.note(fmt.Sprintf("the URLs are those of the column %q", t.label(at)))
 
 	names := slices.Clone(t.names)

@@ -50,14 +50,6 @@ func TestOnlyItsOwnSpellingShowsYOURLS(t *testing.T) {
 	check.Equal(t, got, `{"url":"https://a.test/"}`+"\n")
 }
 
-func TestATypedTableSaysIfItsProductWouldReadItOtherwise(t *testing.T) {
-	const advice = "--from yourls"
-	for cells, isOther := range map[string]bool{`,"a, b;c"`: true, "NULL,": true, `A;B,"a, b"`: false, "Bo's,a;b": false} {
-		got := describe("Keyword,URL,Title,Tags\nk,https://a.test/,"+cells+"\n", Options{KeepCodes: true})
-		check.Equal(t, strings.Contains(got, advice), isOther)
-	}
-}
-
 func TestTheMappingOfAColumnReasonIsNotDropped(t *testing.T) {
 	o := Options{Map: map[string]string{"Reason": "title"}}
 	check.Contains(t, describe("Reason,URL\nFair,https://a.test/\n", o), "rename or move it")

@@ -3,82 +3,113 @@ package linkfile
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx"
 )
 
-// openWorkbook opens the sheet that is selected if it has links, and otherwise the first one
-// that has.
+// openWorkbook opens the sheet that the options name, or else the only one with links.
 func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 	sheets, err := rowfile.OpenWorkbook(r, o.Workbook)
 	if err != nil {
 		return nil, err
 	}
 
-	visible := slices.DeleteFunc(slices.Clone(sheets), func(s *xlsx.Sheet) bool { return s.Hidden })
-	if at := slices.IndexFunc(visible, func(s *xlsx.Sheet) bool { return s.Active }); at > 0 {
-		visible = slices.Concat(visible[at:at+1], visible[:at], visible[at+1:])
+	t, err := chooseSheet(sheets, o)
+	if err != nil {
+		return nil, err
+	}
+	f, err := t.open(o)
+	if err != nil {
+		return nil, fmt.Errorf("sheet %q: %w", t.Sheet.Name, err)
+	}
+	if o.HiddenRows == nil || !*o.HiddenRows {
+		f.hidden = t.hidden
 	}
 
-	var first error
-	for _, sheet := range visible {
-		t, err := scanSheet(sheet)
-		if err != nil {
-			return nil, err
-		}
-
-		f, err := t.open(o)
-		if err == nil {
-			choice := Message{Cause: fmt.Sprintf("the links are those of the sheet %q%s", sheet.Name, otherSheets(sheets, sheet))}
-			f.m.notes = slices.Concat([]Message{choice}, t.notes(), f.m.notes)
-			return f, nil
-		}
-
-		err = fmt.Errorf("sheet %q: %w%s", sheet.Name, err, otherSheets(sheets, sheet))
-		if t.urls > 1 { // the user probably means this one; a cover sheet may have a single URL
-			return nil, err
-		}
-		first = cmp.Or(first, err)
+	choice := fmt.Sprintf("the links are those of the sheet %q", t.Sheet.Name)
+	if others := slices.DeleteFunc(sheets, func(s *xlsx.Sheet) bool { return s == t.Sheet }); len(others) > 0 {
+		choice += "; other sheets have data and are not imported: " + sheetNames(others)
 	}
-
-	return nil, cmp.Or(first, fmt.Errorf("the workbook has no visible sheet with data%s", otherSheets(sheets, nil)))
+	f.m.notes = slices.Insert(f.m.notes, 0, Message{Cause: choice})
+	return f, nil
 }
 
-// otherSheets returns the end of a message, which names the sheets that are not read.
-func otherSheets(sheets []*xlsx.Sheet, read *xlsx.Sheet) string {
-	var names []string
-	for _, s := range sheets {
-		switch {
-		case s == read:
-		case s.Hidden:
-			names = append(names, fmt.Sprintf("%.40q (hidden)", s.Name))
-		default:
-			names = append(names, fmt.Sprintf("%.40q", s.Name))
+// chooseSheet returns the sheet to read. If none has links, that is the first, so that its error says what it lacks.
+func chooseSheet(sheets []*xlsx.Sheet, o Options) (*sheetTable, error) {
+	if len(sheets) == 0 {
+		return nil, ErrNoLinks
+	}
+	if o.Sheet != "" {
+		at := slices.IndexFunc(sheets, func(s *xlsx.Sheet) bool { return strings.EqualFold(s.Name, o.Sheet) })
+		if at < 0 {
+			return nil, fmt.Errorf("the workbook has no sheet %.40q with data, only %s", o.Sheet, sheetNames(sheets))
 		}
+		return scanSheet(sheets[at]), nil
 	}
 
-	if len(names) == 0 {
-		return ""
+	var chosen *sheetTable
+	var withLinks []*xlsx.Sheet
+	for _, sheet := range sheets {
+		t := scanSheet(sheet)
+		chosen = cmp.Or(chosen, t)
+		if len(sheets) > 1 && !t.hasLinks(o) {
+			continue
+		}
+
+		if withLinks == nil || sheet.Active {
+			chosen = t
+		}
+		withLinks = append(withLinks, sheet)
 	}
-	return fmt.Sprintf("; other sheets have data and are not imported: %s; to import one, save the workbook while it is selected", joinNames(names))
+
+	if !o.AnySheet && (len(withLinks) > 1 || len(withLinks) == 1 && withLinks[0].Hidden) {
+		return nil, sheetError(withLinks)
+	}
+	return chosen, nil
+}
+
+func sheetError(sheets []*xlsx.Sheet) error {
+	var advice []Advice
+	for _, s := range sheets[:min(len(sheets), maxListed)] {
+		advice = append(advice, Advice{Option: "sheet", Value: s.Name})
+	}
+	return &ChoiceError{advise(fmt.Errorf("an import reads one sheet, and the workbook has links in %s", sheetNames(sheets)), advice...), "sheet"}
+}
+
+var errHiddenRow = &ChoiceError{advise(errors.New("the row is hidden or filtered out"),
+	Advice{When: "to import such rows too", Option: "hidden_rows", Value: "true"},
+	Advice{When: "to skip them", Option: "hidden_rows", Value: "false"}), "hidden_rows"}
+
+func sheetNames(sheets []*xlsx.Sheet) string {
+	var names []string
+	for _, s := range sheets {
+		name := fmt.Sprintf("%.40q", s.Name)
+		if s.Hidden {
+			name += " (hidden)"
+		}
+		names = append(names, name)
+	}
+	return joinNames(names)
 }
 
 // sheetTable is what a first pass finds out about a sheet.
 type sheetTable struct {
 	rowfile.Extent
-	urls   int // the cells with a URL or a hyperlink
-	hidden struct{ rows, first int }
+	urls   int          // the cells with a URL or a hyperlink
+	hidden map[int]bool // by the number of the row
+	err    error        // why the sheet cannot be read
 }
 
-func scanSheet(sheet *xlsx.Sheet) (t *sheetTable, err error) {
-	t = &sheetTable{}
-	t.Extent, err = rowfile.Measure(sheet, func(row xlsx.Row) {
+func scanSheet(sheet *xlsx.Sheet) *sheetTable {
+	t := &sheetTable{hidden: map[int]bool{}}
+	t.Extent, t.err = rowfile.Measure(sheet, func(row xlsx.Row) {
 		if row.Hidden {
-			t.hidden.rows++
-			t.hidden.first = cmp.Or(t.hidden.first, row.Number)
+			t.hidden[row.Number] = true
 		}
 
 		for _, cell := range row.Cells {
@@ -89,14 +120,16 @@ func scanSheet(sheet *xlsx.Sheet) (t *sheetTable, err error) {
 	})
 
 	t.urls = max(t.urls, sheet.Hyperlinks())
-	return t, err
+	return t
 }
 
-func (t *sheetTable) notes() []Message {
-	if t.hidden.rows == 0 {
-		return nil
+// hasLinks reports whether the user may mean this sheet. A cover sheet may mention a single URL.
+func (t *sheetTable) hasLinks(o Options) bool {
+	opens := func(o Options) bool {
+		_, err := t.open(o)
+		return err == nil
 	}
-	return []Message{{Cause: fmt.Sprintf("rows that are hidden or filtered out are imported too: %d, the first in line %d", t.hidden.rows, t.hidden.first)}}
+	return t.err != nil || t.urls > 1 || t.urls == 1 && (opens(o) || opens(Options{}))
 }
 
 // The values of sheetText.urlColumn other than a column.
@@ -108,6 +141,9 @@ const (
 // open reads the start of the sheet to learn which column has the URLs, because only there does
 // a hyperlink replace the text of its cell. If the texts alone do not tell, the hyperlinks may.
 func (t *sheetTable) open(o Options) (*File, error) {
+	if t.err != nil {
+		return nil, t.err
+	}
 	if t.Rows == 1 && t.urls == 0 {
 		return nil, ErrNoLinks
 	}
@@ -120,7 +156,7 @@ func (t *sheetTable) open(o Options) (*File, error) {
 	}
 
 	text := &sheetText{left: t.Left, urlColumn: anyColumn}
-	if table, ok := probe.source.(*tableRows); ok {
+	if table, ok := probe.source.(*layout); ok {
 		text.urlColumn, text.harmless = table.positions()
 	}
 	if row, err := probe.Next(); err == nil { // a title or a header may have a hyperlink too
@@ -143,14 +179,15 @@ func (t *sheetTable) read(text *sheetText, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.isSheet = true
 	return m.open(t.CSV(text.textOf))
 }
 
 // positions returns where the rows of a table have their URL, and for each cell whether the
 // link is the same without it.
-func (t *tableRows) positions() (url int, harmless []bool) {
+func (t *layout) positions() (url int, harmless []bool) {
 	url = t.column(fieldURL)
-	if t.reasons {
+	if t.rejected {
 		url, harmless = url+1, []bool{true}
 	}
 	for i, field := range t.fields {

@@ -43,7 +43,7 @@ const maxURLBytes int64 = 4 << 30 // the URLs stay in memory
 
 // ReadURLs reads the target URLs of any file that an import reads.
 func ReadURLs(file io.Reader) (*URLs, error) {
-	rows, err := linkfile.Open(file, linkfile.Options{})
+	rows, err := linkfile.Open(file, linkfile.Options{AnySheet: true, HiddenRows: new(true)})
 	if err != nil {
 		return nil, err
 	}

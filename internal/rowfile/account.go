@@ -1,7 +1,6 @@
 package rowfile
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -31,14 +30,15 @@ func Check[R any](next func() (R, error), visit func(R)) error {
 // couldBeRow reports whether a line has a value that no label precedes, so that it is neither a title nor a header.
 // The line may come from another table, so any separator counts.
 func (v Vocabulary) couldBeRow(line *Header) bool {
-	cells := looseCells(line.Text)
+	cells := LooseCells(line.Text)
 	if !line.isData && (line.isSure() || len(cells) == 1) {
 		return false
 	}
 
-	isGroupedValue := func(cell string) bool { return IsGrouped(cell) && v.IsValue(cell) } // looseCells tears it apart
-	return hasUnlabeled(cells, v.IsValue) || strings.ContainsFunc(Separators, func(comma rune) bool {
-		return hasUnlabeled(GridLine{Text: string(line.Text)}.Cells(comma), isGroupedValue)
+	isValue := func(cell string) bool { return v.IsValue(unwrap(cell)) }
+	isNumber := func(cell string) bool { return (IsGrouped(cell) || IsDecimal(cell)) && v.IsValue(cell) } // LooseCells tears it apart
+	return hasUnlabeled(cells, isValue) || strings.ContainsFunc(Separators, func(comma rune) bool {
+		return hasUnlabeled(GridLine{Text: string(line.Text)}.Cells(comma), isNumber)
 	})
 }
 
@@ -55,25 +55,17 @@ func hasUnlabeled(cells []string, isValue func(cell string) bool) bool {
 // checkHeader refuses a table whose header would hide a row. first is the first row. Either may be nil.
 func (p *Preview) checkHeader(header, first *Header, v Vocabulary, filled map[byte]map[int]bool) error {
 	const message = "line %d could be a row, but the header row is below it, in line %d: move the header row to the top, or remove line %[1]d"
-
-	for _, title := range cmp.Or(header, &Header{}).above {
-		if title.isData && slices.ContainsFunc(looseCells(title.Text), v.IsValue) && !v.isDetail(title, first, header.Comma) {
-			return fmt.Errorf(message, title.Line, header.Line)
-		}
-	}
 	if first == nil || header != nil && header.isSure() {
 		return nil
 	}
 
 	// Sorting moves a header down. A title above it must not take its place.
-	for next := first.last + 1; next < len(p.Lines); {
-		if last := p.lastOfRow(next); slices.ContainsFunc(p.Lines[next:last+1], v.IsData) {
-			next = last + 1
+	for next := first.last + 1; next < len(p.Lines); next = p.lastOfRow(next) + 1 {
+		if slices.ContainsFunc(p.Lines[next:p.lastOfRow(next)+1], v.IsData) {
 			continue
 		}
 
-		var row *Header
-		row, next = p.rowAt(next, v, filled)
+		row, _ := p.rowAt(next, v, filled)
 		if row != nil && row.isSure() && row.Has(Main|Chosen) && (header == nil || row.Known > 1 || row.Width > header.Width) {
 			return fmt.Errorf(message, first.Line, row.Line)
 		}
@@ -81,20 +73,79 @@ func (p *Preview) checkHeader(header, first *Header, v Vocabulary, filled map[by
 	return nil
 }
 
-// isDetail reports whether a line such as "Website:,https://example.com" is a part of the title. Its value must be in
-// another column than that of the first row, which may be nil, and no other header may be above it.
-func (v Vocabulary) isDetail(line, first *Header, comma byte) bool {
-	cells, _ := (&Dialect{Comma: comma}).Split(line.Text)
-	row, _ := (&Dialect{Comma: comma}).Split(cmp.Or(first, line).Text)
-	at := slices.IndexFunc(cells, v.IsValue)
-	hasHeader := slices.ContainsFunc(line.above, func(h *Header) bool { return h.Known > 0 && h.Width > 1 })
-	return at > 0 && !hasHeader && (at >= len(row) || !v.IsValue(row[at]))
+// FirstHeader tells the rows of a table from a second header, as after two files were joined.
+type FirstHeader struct {
+	Vocabulary
+	Names []string // as they are written; nil if the table has no header
+	Main  int      // the index of the column that a row needs
 }
 
-// isOtherHeader reports whether a row has the names of the header in another order, as after two files were joined.
-func isOtherHeader(cells, names []string) bool {
-	return len(names) > 0 && slices.Contains(cells, names[0]) && !slices.Equal(cells, names) &&
-		slices.Equal(slices.Sorted(slices.Values(cells)), slices.Sorted(slices.Values(names)))
+// IsRepeatedBy reports whether a line is the same header again, which a reader skips. If the line names other columns,
+// and could not be a row, the error stops the reader: the rows below it would get the wrong meanings.
+func (h FirstHeader) IsRepeatedBy(number int, text []byte, cells []string) (bool, error) {
+	if h.IsData(text) {
+		return false, nil
+	}
+	if h.Names != nil && slices.Equal(normalNames(cells), normalNames(h.Names)) {
+		return true, nil
+	}
+
+	if widthOf(cells, nil) < 2 { // it may have another separator
+		cells = LooseCells(text)
+	}
+	switch {
+	case !h.namesColumns(cells) || slices.ContainsFunc(LooseCells(text), h.IsValue):
+		return false, nil
+	case h.Names == nil:
+		return false, fmt.Errorf("line %d is a header row, but rows are above it: move it to the top, or save each table in a file of its own", number)
+	}
+	return false, fmt.Errorf("line %d is a second header row, with other columns: save each table in a file of its own, or remove that line", number)
+}
+
+// namesColumns reports whether cells read like a header. A single name may also be a value, such as the title "Links".
+// So it counts only if the main column has a word too, and no cell has a number.
+func (h FirstHeader) namesColumns(cells []string) bool {
+	if widthOf(cells, nil) < 2 {
+		return false
+	}
+
+	var trimmed []string // without padding
+	for _, cell := range cells {
+		trimmed = append(trimmed, strings.Trim(cell, Spaces+Separators+`"`))
+	}
+
+	names, own := normalNames(trimmed), normalNames(h.Names)
+	known, risky := 0, 0
+	for i, meaning := range h.Meanings(trimmed[:len(names)]) {
+		if meaning&Known != 0 || names[i] != "" && slices.Contains(own, names[i]) {
+			known++
+		} else if meaning&Risky != 0 {
+			risky++
+		}
+	}
+
+	hasMain := h.Main < len(names) && names[h.Main] != ""
+	if known != 1 || strings.ContainsAny(strings.Join(names, ""), "0123456789") {
+		return known > 1
+	}
+	return risky > 0 || hasMain && !h.readsOnly(trimmed[h.Main])
+}
+
+// readsOnly reports whether a name stands for the main column, and the table reads no other. Then no row can be misread.
+func (h FirstHeader) readsOnly(name string) bool {
+	isKnown := func(m Meaning) bool { return m&(Known|Main) == Known }
+	return h.Names != nil && h.Meanings([]string{name})[0]&Main != 0 && !slices.ContainsFunc(h.Meanings(h.Names), isKnown)
+}
+
+// normalNames returns cells in Normal form, without the empty ones at the end.
+func normalNames(cells []string) (names []string) {
+	for _, cell := range cells {
+		names = append(names, Normal(cell))
+	}
+	for len(names) > 0 && names[len(names)-1] == "" {
+		names = names[:len(names)-1]
+	}
+	return names
 }
 
 var (

@@ -9,8 +9,8 @@ import (
 // IsFilled reports whether a cell has more than spaces.
 func IsFilled(cell string) bool { return strings.Trim(cell, Spaces) != "" }
 
-// looseCells returns the filled cells of a line whose separator is unknown, and whose quotes may be wrong.
-func looseCells(line []byte) (cells []string) {
+// LooseCells returns the filled cells of a line whose separator is unknown, and whose quotes may be wrong.
+func LooseCells(line []byte) (cells []string) {
 	for cell := range strings.FieldsFuncSeq(string(line), func(r rune) bool { return strings.ContainsRune(Separators+`"`, r) }) {
 		if IsFilled(cell) {
 			cells = append(cells, strings.Trim(cell, Spaces))

@@ -9,7 +9,7 @@ import (
 	"unicode"
 )
 
-// Dialect is how the cells of a table are separated, quoted and escaped.
+// Dialect is how the cells of a table are separated, quoted and escaped. It must not be copied after use.
 type Dialect struct {
 	Comma   byte
 	Plain   bool // mysql --batch: quotes have no meaning, and \t \n \0 \\ are escapes
@@ -19,9 +19,6 @@ type Dialect struct {
 	r      *csv.Reader
 	cells  []string // the last result of splitBare
 }
-
-// Fresh returns the same dialect with buffers of its own. A Dialect that has been used must not be copied.
-func (d *Dialect) Fresh() Dialect { return Dialect{Comma: d.Comma, Plain: d.Plain, Escaped: d.Escaped} }
 
 // Split returns the cells of a record. It forgives quotes that are not doubled. The slice is valid until the next call.
 func (d *Dialect) Split(record []byte) ([]string, error) {

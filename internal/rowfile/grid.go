@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -18,9 +19,8 @@ const maxGridLine = 1 << 20
 // Grid reads the lines of a list or table whose column names are unknown. It returns whole lines, which the caller
 // splits into cells with a Shape.
 //
-// Grid is for callers that must not miss any value. So it does not look for a header, because a wrong guess would
-// skip rows. It skips only blank lines and the decoration that database shells print around rows, such as
-// "----+----" or "(3 rows)".
+// Grid is for callers that must not miss any value. By itself, it skips only blank lines and the
+// decoration that database shells print around rows, such as "----+----" or "(3 rows)".
 type Grid struct {
 	Ahead []GridLine // read, but not returned yet; the caller may remove lines
 	Empty int        // the rows so far that have separators or quotes, but no value
@@ -71,6 +71,19 @@ func (g *Grid) ReadAhead(maxLines, maxBytes int) error {
 		size += len(next.Text)
 	}
 	return nil
+}
+
+// AboveRows returns the number of lines at the start of Ahead that could not be rows, and so may be a title or the
+// header. hasRow reports whether a row follows them. No line with data is among them. It needs no v.Meanings.
+func (g *Grid) AboveRows(v Vocabulary) (count int, hasRow bool) {
+	var lines []*Header
+	for _, line := range g.Ahead[:min(len(g.Ahead), HeaderRows)] {
+		isBelowData := len(lines) > 0 && lines[len(lines)-1].isData // v.IsData may take a request
+		lines = append(lines, &Header{Text: []byte(line.Text), isData: isBelowData || v.IsData([]byte(line.Text))})
+	}
+
+	top, first := v.aboveRows(lines, true)
+	return len(top), first != nil
 }
 
 // Next returns the next line, or io.EOF.
@@ -129,18 +142,26 @@ func (g *Grid) join(first []byte) (record []byte, count int) {
 
 // areRows reports whether the lines of a record are rows of a program that quotes no cell, such as mysql --batch.
 // That is so if a later line continues a column of wanted values, from the first line or from the line above it.
+// Lines with a wanted value and a ditto mark are rows even if they are of different tables.
 func (g *Grid) areRows(record, comma string) bool {
 	firstLine, rest, _ := strings.Cut(record, "\n")
 	first := strings.Split(firstLine, comma)
 	above := first
 	for line := range strings.Lines(rest) {
 		cells := strings.Split(line, comma)
-		if g.continuesColumn(first, cells) || len(cells) > 1 && g.continuesColumn(above, cells) {
+		if g.isDittoRow(firstLine) && g.isDittoRow(line) || g.continuesColumn(first, cells) || len(cells) > 1 && g.continuesColumn(above, cells) {
 			return true
 		}
 		above = cells
 	}
 	return false
+}
+
+// ditto matches a cell that is a single quote.
+var ditto = lazy.Regexp(`(^|[,;\t])"([,;\t]|\s*$)`)
+
+func (g *Grid) isDittoRow(line string) bool {
+	return ditto().MatchString(line) && slices.ContainsFunc(LooseCells([]byte(line)), func(cell string) bool { return g.wanted.IsSure(unwrap(cell)) })
 }
 
 // continuesColumn reports whether two lines are equally wide, and the lower one has a wanted value below another

@@ -3,6 +3,7 @@ package rowfile
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -94,38 +95,36 @@ func (h *Header) rank() rank {
 // The lines above the header are not read as rows. So if one of them could be data, FindHeader returns an error
 // rather than lose that line.
 func (p *Preview) FindHeader(v Vocabulary) (*Header, error) {
+	if line := p.lateJSON(); line > 0 {
+		return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", line)
+	}
+
 	header, err := p.bestRow(v)
 	p.Padding = p.paddingOf(header, v)
-	if header != nil {
-		p.Padded = p.asHeader(p.marked[header.Line], v, nil)
-	}
 	if p.Padding == "" || err != nil {
 		return header, err
 	}
 
-	p.Padded = cmp.Or(p.Padded, header)
 	p.removePadding()
 	return p.bestRow(v)
 }
 
 func (p *Preview) bestRow(v Vocabulary) (header *Header, err error) {
 	filled := p.filledColumns(v)
-
-	var seen []*Header
-	var best rank // the highest of all lines, including those with data
-	for next := 0; next < len(p.Lines) && len(seen) < HeaderRows; {
+	var lines []*Header
+	for next := 0; next < len(p.Lines) && len(lines) < HeaderRows; {
 		var row *Header
 		row, next = p.rowAt(next, v, filled)
-		if row == nil {
-			continue
+		if row != nil {
+			lines = append(lines, row)
 		}
-		if row.isData && header != nil && header.isSure() || v.couldBeRow(row) {
-			return header, p.checkHeader(header, row, v, filled)
-		}
+	}
+	top, first := v.aboveRows(lines, false)
 
-		row.above = slices.Clip(seen)
-		row.belowBlank = len(seen) > 0 && row.Line > seen[len(seen)-1].End+1
-		seen = append(seen, row)
+	var best rank // the highest of all lines, including those with data
+	for i, row := range top {
+		row.above = top[:i]
+		row.belowBlank = i > 0 && row.Line > top[i-1].End+1
 
 		// "Links" is a title above a row that splits like the data, even if the data leaves its other cells empty.
 		isBelowTitle := header != nil && len(header.Names) == 1 && !header.isSure() && p.splitsLike(row, v)
@@ -137,7 +136,19 @@ func (p *Preview) bestRow(v Vocabulary) (header *Header, err error) {
 			}
 		}
 	}
-	return header, p.checkHeader(header, nil, v, filled)
+	return header, p.checkHeader(header, first, v, filled)
+}
+
+// aboveRows returns the lines at the top of a file that could not be rows, and the first line that could, or nil.
+// Only the former can be a title or the header. A title may mention data, unless isStrict is set or names precede it.
+func (v Vocabulary) aboveRows(lines []*Header, isStrict bool) (top []*Header, first *Header) {
+	for i, line := range lines {
+		if line.isData && isStrict || v.couldBeRow(line) {
+			return lines[:i], line
+		}
+		isStrict = isStrict || !line.isData && line.isSure()
+	}
+	return lines, nil
 }
 
 // splitsLike reports whether a row has several names, and the rows with data below it all have as many cells.

@@ -156,6 +156,8 @@ func (j *JSON) explain(err error) error {
 		return fmt.Errorf("line %d: %w", j.Line(), err)
 	case err == io.EOF:
 		err = io.ErrUnexpectedEOF
+	case strings.Contains(err.Error(), "'ï' looking for"): // the decoder shows only the mark's first byte
+		err = errors.New("a byte-order mark begins a second file: remove it, or read each file by itself")
 	}
 	return fmt.Errorf("line %d: invalid JSON: %w", j.Line(), err)
 }
@@ -182,6 +184,7 @@ func (j *JSON) nextRow() (Row, error) {
 		}
 		row.Names = append(row.Names, Normal(name))
 		row.Cells = append(row.Cells, strings.Trim(jsonscan.Text(member), Spaces))
+		row.isText = append(row.isText, member[0] == '"')
 	}
 	return row, nil
 }

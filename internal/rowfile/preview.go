@@ -2,6 +2,8 @@ package rowfile
 
 import (
 	"bytes"
+	"encoding/json"
+	"io"
 	"strings"
 )
 
@@ -12,22 +14,16 @@ type Preview struct {
 
 	// A spreadsheet that expects semicolons opens a file with commas as one column. If any row has two
 	// more cells, it saves each line with ";;" at its end, as in "alias,url;;". That is padding.
-	Padding string  // which FindHeader has removed from Lines
-	Padded  *Header // the header that the text has with its padding or its byte-order marks, or nil
+	Padding string // which FindHeader has removed from Lines
 
-	numbers []int          // of Lines
-	marked  map[int][]byte // the lines from which byte-order marks were removed, by their numbers
+	numbers []int // of Lines
 }
 
 // NewPreview returns the preview of a result of Lines.SkipBlank. The first line has the given number.
 func NewPreview(start []byte, number int) *Preview {
-	p := &Preview{Separators: Separators, marked: map[int][]byte{}}
+	p := &Preview{Separators: Separators}
 	for line := range bytes.Lines(start) {
-		text := withoutMarks(line)
-		if len(text) < len(line) {
-			p.marked[number] = bytes.TrimRight(line, blanks)
-		}
-		p.add(text, number)
+		p.add(withoutMarks(line), number)
 		number++
 	}
 
@@ -48,6 +44,24 @@ func (p *Preview) add(line []byte, number int) {
 
 // Number returns the number that Lines[i] has in the file.
 func (p *Preview) Number(i int) int { return p.numbers[i] }
+
+// lateJSON returns the number of the line in which JSON starts below other text, such as a comment, or 0.
+func (p *Preview) lateJSON() int {
+	for i := 1; i < min(len(p.Lines), HeaderRows); i++ {
+		if !IsJSON(bytes.Join(p.Lines[i:min(i+2, len(p.Lines))], nil)) { // indented JSON has only a bracket in its first line
+			continue
+		}
+
+		// A cell of a table may be JSON too, but other cells follow it.
+		text := bytes.Join(p.Lines[i:], []byte("\n"))
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		err := decoder.Decode(new(json.RawMessage))
+		if rest := text[decoder.InputOffset():]; err == io.ErrUnexpectedEOF || err == nil && (len(rest) == 0 || rest[0] == '\n') {
+			return p.numbers[i]
+		}
+	}
+	return 0
+}
 
 // rows returns the table rows from a line on. A quoted cell can span several lines.
 func (p *Preview) rows(from int, comma byte) (rows [][]byte) {

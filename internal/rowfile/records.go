@@ -11,10 +11,8 @@ import (
 type Records struct {
 	Lines *Lines
 
-	// clean, unless it is nil, returns the part of a line that belongs to the table, and the padding
-	// that it has removed from the end.
-	clean func(line []byte) (text []byte, padding string)
-	ahead []Line // read, but not consumed
+	clean func(line []byte) []byte // returns the part of a line that belongs to the table; may be nil
+	ahead []Line                   // read, but not consumed
 }
 
 // Line is a line of a table, or the error from reading it.
@@ -22,29 +20,21 @@ type Line struct {
 	Text   []byte // with its line end
 	Number int
 	Err    error
-
-	padding string // see Records.clean
-	marked  []byte // Text with the byte-order marks that it had, or nil
 }
 
 // Peek returns the line with index i among those that are not consumed.
 func (r *Records) Peek(i int) Line {
 	for len(r.ahead) <= i {
-		saved, err := r.Lines.Next()
-		line := Line{Number: r.Lines.Number, Err: err}
-		text := withoutMarks(saved)
-		if len(text) < len(saved) {
-			line.marked = bytes.Clone(saved)
-		}
+		text, err := r.Lines.Next()
+		text = withoutMarks(text)
 		if r.clean != nil {
-			text, line.padding = r.clean(text)
+			text = r.clean(text)
 		}
-		line.Text = bytes.Clone(text)
 
 		if len(r.ahead) == cap(r.ahead) { // Consume uses up the capacity, so append would allocate for each line
 			r.ahead = slices.Grow(r.ahead, 64)
 		}
-		r.ahead = append(r.ahead, line)
+		r.ahead = append(r.ahead, Line{Text: bytes.Clone(text), Number: r.Lines.Number, Err: err})
 	}
 	return r.ahead[i]
 }
@@ -70,9 +60,5 @@ func (r *Records) PeekRecord(d *Dialect) (record []byte, lines int) {
 	}
 }
 
-// Consume returns some lines that the caller has peeked at, and goes on after them.
-func (r *Records) Consume(count int) []Line {
-	lines := r.ahead[:count:count]
-	r.ahead = r.ahead[count:]
-	return lines
-}
+// Consume goes on after some lines that the caller has peeked at.
+func (r *Records) Consume(count int) { r.ahead = r.ahead[count:] }

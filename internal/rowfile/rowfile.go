@@ -9,21 +9,23 @@
 //
 // The commands that read such files promise that no row is lost silently: each row is applied, found to be applied
 // already, or listed as refused. To keep that promise, this package skips a line as a title or a header only if the
-// line could not be a row. And before its first write, a command checks for faults that affect the whole file (see
-// account.go). If a file is ambiguous, the error names the line and the cause.
+// line could not be a row. A value that follows a label, as in "Base URL:,https://…", does not make a row. Before
+// its first write, a command checks for faults that affect the whole file, such as a second header with other columns
+// (see account.go). If a file is ambiguous, the error names the line and the cause.
 //
 // There are three ways to read a file:
 //
 //   - Open applies all these rules.
 //   - The importer of links calls the steps itself, because it can also recognize a column by the URLs in it. For a
 //     table, the steps are Preview.FindHeader and then Table. For JSON, the step is JSON.
-//   - Words reads a list of blocked words, and Grid a list of excluded keys. Neither looks for a header: such lists
-//     have no known column names, and a wrongly guessed header would hide the lines above it.
+//   - Grid reads a list of excluded keys, whose column names are unknown, and Words a list of blocked words, which has
+//     no header.
 //
 // A reader needs bounded memory for any number of rows.
 package rowfile
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -47,21 +49,27 @@ type Row struct {
 	Cells []string // without the spaces around them; a row of a table may end before its last column
 	Fault error    // why the row has no cells; the next rows can still be read
 
-	text []byte // as the file has it; valid until the next row is read
+	text   []byte // as the file has it; valid until the next row is read
+	isText []bool // by cell
 }
 
-// HasQuoted reports whether the file has a cell of the row in correct quotes: "TV 55""" for TV 55", or "7" for 7. In
-// JSON, it finds only strings without escapes. Call it before you read the next row.
+// IsText reports whether the file says that a cell is exactly what somebody has written, as a JSON string and a workbook
+// do. In a text file, a spreadsheet may have rewritten a number.
+func (r Row) IsText(name string) bool {
+	at := slices.Index(r.Names, name)
+	return at >= 0 && at < len(r.isText) && r.isText[at]
+}
+
+// HasQuoted reports whether the file has a cell of the row in correct quotes: "TV 55""" for TV 55", or "7" for 7.
+// Call it before you read the next row.
 func (r Row) HasQuoted(cell string) bool {
 	return bytes.Contains(r.text, []byte(`"`+strings.ReplaceAll(cell, `"`, `""`)+`"`))
 }
 
-// Cell returns the cell with the first of some names, in Normal form, that the row has. Otherwise it returns "".
-func (r Row) Cell(names ...string) string {
-	for _, name := range names {
-		if at := slices.Index(r.Names, name); at >= 0 && at < len(r.Cells) {
-			return r.Cells[at]
-		}
+// Cell returns the cell with a name in Normal form, or "".
+func (r Row) Cell(name string) string {
+	if at := slices.Index(r.Names, name); at >= 0 && at < len(r.Cells) {
+		return r.Cells[at]
 	}
 	return ""
 }
@@ -91,8 +99,6 @@ type Columns struct {
 	Known []string // the first is the main one
 	// Headless names the columns of a table without a header.
 	Headless []string
-	// IsValue reports whether a cell is rather a value than a name.
-	IsValue func(cell string) bool
 	// FitsMain reports whether a cell could be a value of the main column. A line with such a cell is never skipped.
 	FitsMain func(cell string) bool
 }
@@ -110,15 +116,18 @@ func (c Columns) meanings(cells []string) []Meaning {
 	return meanings
 }
 
-// isData reports whether a row has a value, and does not start with a known name.
+// isData reports whether a row has a digit, does not start with a known name, and has at most one.
 func (c Columns) isData(row []byte) bool {
-	cells := looseCells(row)
-	return slices.ContainsFunc(cells, c.IsValue) && !slices.Contains(c.Known, Normal(cells[0]))
+	cells := LooseCells(row)
+	known := slices.DeleteFunc(c.meanings(cells), func(m Meaning) bool { return m == 0 })
+	return bytes.ContainsAny(row, "0123456789") && len(known) < 2 && !slices.Contains(c.Known, Normal(cells[0]))
 }
 
 // Open reads the start of a file.
 func Open(r io.Reader, columns Columns) (*File, error) {
-	text, err := Text(r)
+	raw := bufio.NewReaderSize(r, BufferSize)
+	isWorkbook := IsWorkbook(raw)
+	text, err := Text(raw)
 	if err != nil {
 		return nil, err
 	}
@@ -136,37 +145,43 @@ func Open(r io.Reader, columns Columns) (*File, error) {
 
 	p := NewPreview(start, lines.Number+1)
 	first := p.Number(0)
-	header, err := p.FindHeader(Vocabulary{Meanings: columns.meanings, IsData: columns.isData, IsValue: columns.FitsMain})
-	switch {
-	case err != nil:
+	t := &Table{}
+	t.Vocabulary = Vocabulary{Meanings: columns.meanings, IsData: columns.isData, IsValue: columns.FitsMain}
+	header, err := p.FindHeader(t.Vocabulary)
+	if err != nil {
 		return nil, err
-	case header != nil && header.Known > 0:
-		return columns.openTable(lines, header, p.Padding)
+	}
+
+	t.Padding = p.Padding
+	if header != nil && header.Known > 0 {
+		return columns.openTable(t, lines, header, isWorkbook)
 	}
 
 	// Below a header with other names, the columns can have any meaning.
-	t := &Table{Width: len(columns.Headless), Padding: p.Padding}
+	t.Width = len(columns.Headless)
 	if header != nil || !t.findComma(p) {
 		return nil, fmt.Errorf("line %d is no header that names the columns: want the columns %s", first, strings.Join(columns.Headless, " and "))
 	}
 	t.Start(lines, first)
-	return tableFile(t, columns.Headless), nil
+	return tableFile(t, columns.Headless, isWorkbook), nil
 }
 
-func (c Columns) openTable(lines *Lines, header *Header, padding string) (*File, error) {
-	var names []string
-	for _, cell := range header.Names {
-		name := Normal(cell)
-		if slices.Contains(c.Known, name) && slices.Contains(names, name) {
+func (c Columns) openTable(t *Table, lines *Lines, header *Header, isWorkbook bool) (*File, error) {
+	names := normalNames(header.Names)
+	for i, name := range names {
+		if slices.Contains(c.Known, name) && slices.Contains(names[:i], name) {
 			return nil, fmt.Errorf("line %d: duplicate column %q", header.Line, name)
 		}
-		names = append(names, name)
 	}
 
-	t := &Table{Dialect: Dialect{Comma: header.Comma}, Width: len(names), Names: header.Names, IsWrapped: header.IsWrapped, Padding: padding}
+	t.Comma = header.Comma
+	t.Width = len(header.Names)
+	t.Names = header.Names
+	t.IsWrapped = header.IsWrapped
+	t.Main = max(0, slices.Index(names, c.Known[0]))
 	t.Start(lines, header.End+1)
 
-	f := tableFile(t, names)
+	f := tableFile(t, names, isWorkbook)
 	f.HeaderLine = header.Line
 	return f, nil
 }
@@ -194,7 +209,7 @@ func (t *Table) findComma(p *Preview) bool {
 	return most > 0
 }
 
-func tableFile(t *Table, names []string) *File {
+func tableFile(t *Table, names []string, isWorkbook bool) *File {
 	cellsOf := func(record []byte) ([]string, error) {
 		cells, err := t.Cells(record)
 		if cells == nil {
@@ -208,6 +223,7 @@ func tableFile(t *Table, names []string) *File {
 		row := Row{Line: record.Line, Names: names, Fault: record.Fault, text: record.Text}
 		for _, cell := range record.Cells {
 			row.Cells = append(row.Cells, strings.Trim(cell, Spaces))
+			row.isText = append(row.isText, isWorkbook && !isRounded(cell))
 		}
 		return row, err
 	}

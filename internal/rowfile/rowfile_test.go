@@ -16,7 +16,6 @@ func readCodes(file string) string {
 	f, err := Open(iotest.HalfReader(strings.NewReader(file)), Columns{
 		Known:    []string{"code", "reference"},
 		Headless: []string{"code", "reference"},
-		IsValue:  func(cell string) bool { return strings.ContainsAny(cell, "0123456789") },
 		FitsMain: func(cell string) bool { return len(cell) == 1 },
 	})
 	for err == nil {
@@ -52,6 +51,11 @@ func TestEveryFormatGivesRowsOfNamedCells(t *testing.T) {
 		"sep=;\ncode;reference\nA;1,2\n":                       "3 A/1,2",
 		"code,reference;;\nA,1;;\n":                            "2 A/1",
 		"\"code,reference\"\n\"A,1\"\n":                        "2 A/1",
+		"code,reference\nA,1\nCode,Reference,,\nB,2\n":         "2 A/1; 4 B/2",
+		"code,reference\nA,\"1\nB\"\n":                         "2 A/1\nB",
+		"note,code,reference\n\"x\ny\",A,1\n":                  "2 A/1",
+		"code,note,reference\nA,\"see\nB\",1\n":                "2 A/1",
+		"Sample:,Z\nreference,code\n1,A\n":                     "3 A/1",
 		workbook(sheet):                                        "2 A/1; 3 B/",
 	} {
 		if got := readCodes(file); got != want {
@@ -75,10 +79,19 @@ func TestFaultsNameTheirLineAndCause(t *testing.T) {
 		"Orders,May\n" + strings.Repeat("A,1\n", 40) + "code,reference\n":    "line 2 could be a row, but the header row is below it, in line 42",
 		"code,reference\nA,1\nreference,code\n2,B\n":                         "line 3 is a second header row",
 		"\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03\x00\x09\x00\xf6\xffA,1\nB": "line 2 is cut off",
-		"<html><p>code</p>":    "an HTML page",
-		"%PDF-1.7":             "a PDF document",
-		"\n \n":                "the file is empty",
-		workbook(sheet, sheet): "2 sheets with data",
+		"code,reference\nA,1\ncode,date\nB,2\n":                              "line 3 is a second header row",
+		"code,reference\nA,1\nVoucher,reference\nB,2\n":                      "line 3 is a second header row",
+		"code,reference\nA,1\nline2;code;reference\n":                        "line 3 is a second header row",
+		"code,reference,note\nA,1,\"\nB,2,\"\nC,3,\n":                        "2 " + errStrayQuotes.Error() + "; 3 " + ErrOpenQuote.Error() + "; 4 C/3",
+		"note,code,reference\n\",A,1\n\",B,2\n":                              "2 " + errStrayQuotes.Error(),
+		"code,reference,note\nA,\"1\nB,TV 55\"\n":                            "2 " + errStrayQuotes.Error() + `; 3 B/TV 55"`,
+		"// orders\n[\n {\"code\": \"A\"}\n]\n":                              "line 2: the JSON starts here",
+		`{"code":"A"}` + "\n\ufeff{}":                                        "line 2: invalid JSON: a byte-order mark",
+		"code,reference\nA,\"\nreference;code\n2;\"\n":                       "line 3 is a second header row",
+		"<html><p>code</p>":                                                  "an HTML page",
+		"%PDF-1.7":                                                           "a PDF document",
+		"\n \n":                                                              "the file is empty",
+		workbook(sheet, sheet):                                               "2 sheets with data",
 	} {
 		if got := readCodes(file); !strings.Contains(got, want) {
 			t.Errorf("%.80q: got %.200q, want %q", file, got, want)

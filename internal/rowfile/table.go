@@ -6,22 +6,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // The faults of a row.
 var (
-	ErrOpenQuote = fmt.Errorf(`a quote is opened and not closed within %d bytes: a quote in a cell is doubled, as ""`, MaxLine)
-	ErrCutOff    = errors.New("the file is cut off here: the last line has no end and too few cells; if it is complete, end it with the separators that are missing")
-	errLineBreak = errors.New("a line break of another kind is in the row")
+	ErrOpenQuote   = fmt.Errorf(`a quote is opened and not closed within %d bytes: a quote in a cell is doubled, as ""`, MaxLine)
+	ErrCutOff      = errors.New("the file is cut off here: the last line has no end and too few cells; if it is complete, end it with the separators that are missing")
+	errStrayQuotes = errors.New(`a quote in this row is closed in a later line that could be a row too: a quote in a cell is doubled, as ""`)
+	errLineBreak   = errors.New("a line break of another kind is in the row")
 )
 
 // Table reads the records of a table. The caller sets the exported fields, and then calls Start.
 type Table struct {
 	Dialect
-	Width     int      // the number of columns
-	Names     []string // as the header has them, if there is one
-	IsWrapped bool     // each row is quoted as a single cell
-	Padding   string   // see Preview
+	FirstHeader
+	Width     int    // the number of columns
+	IsWrapped bool   // each row is quoted as a single cell
+	Padding   string // see Preview
 
 	records Records
 }
@@ -32,14 +34,11 @@ type Record struct {
 	Text  []byte // with its line end
 	Cells []string
 	Fault error // why it has no cells; the next records can still be read
-
-	lines []Line
 }
 
 // Start makes the table read from the line with this number on, which must be in the preview or follow it.
 func (t *Table) Start(lines *Lines, number int) {
 	lines.SkipTo(number)
-	t.Dialect = t.Fresh()
 	t.records = Records{Lines: lines, clean: t.clean}
 }
 
@@ -59,9 +58,8 @@ func (t *Table) Next(cellsOf func(record []byte) ([]string, error)) (Record, err
 		} else {
 			r.Cells, r.Fault = cellsOf(text)
 		}
-
-		if isOtherHeader(r.Cells, t.Names) {
-			return Record{}, fmt.Errorf("line %d is a second header row, with the columns in another order: save each table in a file of its own", r.Line)
+		if r.Fault == nil && count > 1 && t.spansRows(text, r.Cells) {
+			r.Cells, r.Fault = nil, errStrayQuotes
 		}
 
 		// A stray quote may have joined several records. So a fault costs only the first line.
@@ -70,11 +68,38 @@ func (t *Table) Next(cellsOf func(record []byte) ([]string, error)) (Record, err
 		}
 
 		r.Text = text
-		r.lines = t.records.Consume(count)
-		if r.Fault != nil || r.Cells != nil {
-			return r, nil
+		t.records.Consume(count)
+		if r.Fault == nil && r.Cells == nil {
+			continue
+		}
+		if isHeader, err := t.IsRepeatedBy(r.Line, r.Text, r.Cells); !isHeader {
+			return r, err
 		}
 	}
+}
+
+// spansRows reports whether a record of several lines has swallowed a row, as between two ditto marks. That is so if
+// a line has a value in the main column, unless it is the line with the record's own value, or if a line is
+// a header.
+func (t *Table) spansRows(record []byte, cells []string) bool {
+	own := strings.Count(strings.Join(cells[:min(t.Main, len(cells))], ""), "\n")
+	for i, line := range slices.Collect(strings.Lines(string(record))) {
+		if names := LooseCells([]byte(line)); i != own && len(names) >= t.Width && t.namesColumns(names) {
+			return true
+		}
+
+		parts := strings.Split(line, string(t.Comma))
+		if i == own || t.Main >= len(parts) {
+			continue
+		}
+
+		// A row may lack its last cells. But a short line that ends the quotes right after a value is a note.
+		isRow := len(parts) >= t.Width || len(parts) > 1 && !strings.Contains(parts[t.Main], `"`)
+		if value := strings.Trim(parts[t.Main], Spaces+`"`); isRow && value != "" && t.IsValue(value) {
+			return true
+		}
+	}
+	return false
 }
 
 // Cells returns the cells of a record, or nil if it is blank or only a rule.
@@ -104,10 +129,7 @@ func (t *Table) Fit(record []byte, cells []string, width int) ([]string, error) 
 }
 
 // clean removes the padding of a line, and the quotes around a whole row.
-func (t *Table) clean(line []byte) (text []byte, padding string) {
-	bare := withoutPadding(line, t.Padding)
-	return t.unwrap(bare), t.Padding[len(t.Padding)-(len(line)-len(bare)):]
-}
+func (t *Table) clean(line []byte) []byte { return t.unwrap(withoutPadding(line, t.Padding)) }
 
 // unwrap repairs a row that is quoted as a single cell: "a;b;c" becomes a;b;c. That happens if a spreadsheet did not
 // recognize the separator when it opened the file, and so put each row into one cell. When it saves the file, the
@@ -124,26 +146,6 @@ func (t *Table) unwrap(line []byte) []byte {
 		return line
 	}
 	return row
-}
-
-// Padding returns what was removed from the end of the record.
-func (r Record) Padding() string { return r.lines[len(r.lines)-1].padding }
-
-// HasMarks reports whether byte-order marks were removed from the record.
-func (r Record) HasMarks() bool {
-	return slices.ContainsFunc(r.lines, func(line Line) bool { return line.marked != nil })
-}
-
-// Padded returns Text with the padding and the byte-order marks of its lines.
-func (r Record) Padded() (text []byte) {
-	for _, line := range r.lines {
-		if line.marked != nil {
-			line.Text, line.padding = line.marked, ""
-		}
-		end := len(bytes.TrimRight(line.Text, "\r\n"))
-		text = slices.Concat(text, line.Text[:end], []byte(line.padding), line.Text[end:])
-	}
-	return text
 }
 
 // isRule reports whether a record is the line that Markdown and database shells draw below a header.

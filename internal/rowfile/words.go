@@ -17,6 +17,8 @@ var (
 	comment = lazy.Regexp(`(^|\s)#.*`)
 	// objectStart matches the start of a JSON object, unless it is in a comment.
 	objectStart = lazy.Regexp(`(?m)^[^#\n]*\{\s*("[^"]*"|'[^']*'|\w+)\s*:`)
+	// bullet matches what people and programs write before the items of a list. Word's bullet is U+F0B7.
+	bullet = lazy.Regexp(`^(([-+*>–—]|\d{1,4}[.)])[\s\x{a0}]|[•·◦▪■●○‣⁃\x{f0b7}])`)
 	// bareWord matches a word without spaces or markup.
 	bareWord = lazy.Regexp(`^[^\s<>:|=]*[\pL\d][^\s<>:|=]*$`)
 )
@@ -41,10 +43,10 @@ func Words(r io.Reader) (words []string, err error) {
 	}
 
 	for line := range strings.Lines(string(text)) {
-		line = comment().ReplaceAllString(line, "")
+		line = WithoutBullet(comment().ReplaceAllString(line, ""))
 		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t", r) }) {
 			word, _, _ = strings.Cut(word, "#")
-			word = strings.Trim(strings.TrimFunc(word, IsBlank), `"'[] `)
+			word = strings.TrimFunc(WithoutBullet(word), func(c rune) bool { return isWrapping(c) || strings.ContainsRune("[]‚«»‹›", c) })
 			if word != "" {
 				words = append(words, word)
 			}
@@ -55,4 +57,9 @@ func Words(r io.Reader) (words []string, err error) {
 		return nil, fmt.Errorf("no entry is a single word; the first is %.40q: %s", words[0], want)
 	}
 	return words, nil
+}
+
+// WithoutBullet returns an item of a list without its bullet or number, and without the spaces around it.
+func WithoutBullet(item string) string {
+	return strings.Trim(bullet().ReplaceAllString(strings.Trim(item, Spaces), ""), Spaces)
 }

@@ -84,6 +84,9 @@ func savedText(cell xlsx.Cell, _, _ int) string {
 	return text
 }
 
+// isRounded reports whether a cell has the form that savedText gives a rounded number.
+func isRounded(cell string) bool { return strings.Index(cell, "E+") == xlsx.ExactDigits+len(".") }
+
 // Extent is the columns of a sheet that have values.
 type Extent struct {
 	Sheet       *xlsx.Sheet

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -13,24 +14,32 @@ import (
 
 // Describe returns a link in the form of Table.Want.
 func Describe(link client.NewLink) string {
-	return fmt.Sprintf("%s alias %s title %s password %s visits %d", link.URL, link.Alias, link.Title, link.Password, link.History.TotalVisits)
+	return fmt.Sprintf("%s alias %s title %s password %s visits %d created %s",
+		link.URL, link.Alias, link.Title, link.Password, link.History.TotalVisits, link.History.CreatedAt.Format(time.DateOnly))
 }
 
 // Links draws a list, a table or JSON lines of links. With hasKeys, each link has an alias.
 func Links(t *rapid.T, hasKeys bool) Table {
-	optional := rapid.SampledFrom([]string{"alias", "title", "password", "total_visits", "note"})
+	optional := rapid.SampledFrom([]string{"alias", "title", "password", "total_visits", "created_at", "note"})
 	header := append(rapid.SliceOfNDistinct(optional, 0, 3, rapid.ID).Draw(t, "columns"), "url")
 	if hasKeys && !slices.Contains(header, "alias") {
 		header = append(header, "alias")
 	}
 
 	table := Table{
-		Header: rapid.Permutation(header).Draw(t, "header"),
-		IsJSON: rapid.SampledFrom([]bool{false, false, false, true}).Draw(t, "JSON"),
+		Header:  rapid.Permutation(header).Draw(t, "header"),
+		IsJSON:  rapid.SampledFrom([]bool{false, false, false, true}).Draw(t, "JSON"),
+		Renamed: map[string]string{"title": "password", "password": "title", "note": "tags"},
+		Sample:  "https://shop.example/",
 	}
 	for column, name := range table.Header {
-		if name == "alias" || name == "password" || name == "total_visits" {
+		switch name {
+		case "alias", "password", "total_visits":
 			table.Numbers = append(table.Numbers, column)
+		case "created_at":
+			table.Dates = []int{column}
+		case "note":
+			table.Notes = []int{column}
 		}
 	}
 
@@ -41,6 +50,10 @@ func Links(t *rapid.T, hasKeys bool) Table {
 			row = append(row, drawCell(t, &link, name, i))
 		}
 		if table.IsJSON {
+			if at := slices.Index(table.Header, "alias"); at >= 0 && rapid.Bool().Draw(t, "version") {
+				link.Alias = fmt.Sprint(i, ".0")
+				row[at] = link.Alias
+			}
 			row = []string{object(table.Header, row)}
 		}
 
@@ -69,6 +82,9 @@ func drawCell(t *rapid.T, link *client.NewLink, name string, i int) string {
 	case "password":
 		link.Password = pick("sesame", "4711", "")
 		return link.Password
+	case "created_at":
+		link.History.CreatedAt = time.Date(2020, 3, 4+i, 0, 0, 0, 0, time.UTC)
+		return link.History.CreatedAt.Format(time.DateOnly)
 	case "total_visits":
 		link.History.TotalVisits = rapid.SampledFrom([]int{0, 7, 1200, 100000, 1234567}).Draw(t, name)
 		return fmt.Sprint(link.History.TotalVisits)

@@ -2649,6 +2649,8 @@ components:
         keep_domains: {type: boolean, description: 'Use the domains of another service. It must be given, true or false, if links keep their short codes, and the file names several hosts or an added domain.'}
         domain: {type: string, description: The domain of rows that have none.}
         keep_history: {type: boolean, description: 'Keep dates, owners and visit totals. True by default. Only an editor or an admin can keep them, so others must send false if the file has any.'}
+        sheet: {type: string, description: 'The sheet to read. It must be given if several sheets of a workbook have links.'}
+        hidden_rows: {type: boolean, description: 'Also read the rows that a workbook hides or filters out. It must be given, true or false, if there are any.'}
         owner: {type: string, description: 'The owner of all links. Only for an editor or an admin.'}
         idempotency_key: {type: string, description: 'With another value, rows without an alias get new links although they were imported before.'}
         map: {type: object, maxProperties: 1000, additionalProperties: {type: string}, description: 'Maps the name of a column to the name of its field.'}
@@ -2665,9 +2667,9 @@ components:
         note_kinds: {type: array, items: {type: string}, description: 'For each of `notes`, its kind for programs: `ignored_columns`, `new_keys`, `no_history`, `no_authors` or `other`. More may be added.'}
         note_messages: {type: array, items: ImportMessage, description: Each of `notes` as data.}
         guessed: {type: boolean, description: 'No known product defines the columns, so a person should check them before the import.'}
-        fault: {type: string, description: 'Set if kgs cannot tell which column has the URLs, or, with `keep_codes`, which has the short codes. There are no rows until `map` names that column. It is also set while `keep_domains` or `keep_history` has yet to decide about a loss.'}
+        fault: {type: string, description: 'Set if kgs cannot tell which column has the URLs, or, with `keep_codes`, which has the short codes. There are no rows until `map` names that column. It is also set while `keep_domains`, `keep_history`, `sheet` or `hidden_rows` has yet to decide about a loss.'}
         message: {$ref: '#/components/schemas/ImportMessage', description: '`fault` as data.'}
-        missing: {type: string, enum: [url, code, keep_domains, keep_history], description: 'With `fault`: the field that needs a column, or the option that needs a value.'}
+        missing: {type: string, enum: [url, code, keep_domains, keep_history, sheet, hidden_rows], description: 'With `fault`: the field that needs a column, or the option that needs a value.'}
         rows: {type: array, items: ImportRow}
     ImportColumn:
       type: object

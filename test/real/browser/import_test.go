@@ -11,6 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/kgs-cluster/kgs/internal/rowfile/xlsx/xlsxtest"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
@@ -102,6 +103,38 @@ func TestImportAdvisesAScheme(t *testing.T) {
 	p.preview("https://go.dev/,start\n")
 	p.shows("dialog .fault", "if each line is one URL, choose the format “One URL per line”")
 	p.quiet("status of 400")
+}
+
+func TestImportAsksAboutSheetsAndHiddenRows(t *testing.T) {
+	t.Parallel()
+	p := open(t, 360, single(t).URL+"/ui/#links")
+
+	draft := strings.Replace(xlsxtest.Rows("https://go.dev/draft|draft"), "<row", `<row hidden="1"`, 1)
+	book := string(xlsxtest.Book{Sheets: []xlsxtest.Sheet{
+		{Name: "Spring", Rows: xlsxtest.Rows("url|alias", "https://go.dev/spring|spring")},
+		{Name: "Autumn", Rows: xlsxtest.Rows("url|alias", "https://go.dev/autumn|autumn") + draft},
+	}}.File())
+	answer := func(text string) {
+		t.Helper()
+		p.choose(".import .acts", text)
+	}
+
+	p.preview(book)
+	p.shows("dialog .fault", `the workbook has links in "Spring", "Autumn".`)
+	p.shoot("import-sheets")
+	answer("Import “Autumn”")
+	p.shows("dialog .fault", "Line 3: the row is hidden or filtered out.")
+	answer("Import hidden rows too")
+	p.shows(".import-links", "/draft go.dev/draft")
+
+	// The answers hold for one file.
+	p.upload(tempFile(t, book))
+	answer("Import “Autumn”")
+	p.shows("dialog .fault", "Line 3: the row is hidden")
+	answer("Skip hidden rows")
+	p.shows(".import-notes", "the row is hidden or filtered out, and so is not imported")
+	p.click("dialog .primary")
+	p.shows("dialog .report", "Imported 1 link.")
 }
 
 // A sheet whose codes kgs does not find gets new keys only after the page has said so.

@@ -2,7 +2,7 @@
 import { button, h, icon } from "./dom.js";
 import { domainHosts, hostNamed } from "./domain-names.js";
 import { bare, count, plural, tint, when } from "./format.js";
-import { answerWords, fieldLabel, historyNotes, messageWords, stopWords } from "./import-words.js";
+import { answersOf, fieldLabel, historyNotes, messageWords, stopWords } from "./import-words.js";
 
 const mostShown = 5; // links, and rejected rows
 
@@ -14,8 +14,8 @@ export function notes({ notes: list, options }) {
 }
 
 // answers offers the choices that the node does not make for the user.
-export const answers = ({ missing }, choose) => answerWords[missing] && h("p", { className: "acts" },
-  answerWords[missing].map(([value, text]) => button({ onclick: () => choose(value) }, text)));
+export const answers = (read, choose) => answersOf(read) && h("p", { className: "acts" },
+  answersOf(read).map(([value, text]) => button({ onclick: () => choose(value) }, text)));
 
 const part = (title, action, ...content) => h("section", { "data-key": title },
   h("div", { className: "import-head" }, h("h3", {}, title), action), content);

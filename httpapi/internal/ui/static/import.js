@@ -108,6 +108,8 @@ class ImportView {
   #choose() {
     const [file] = this.#input.files;
     this.#state.chosen.keep_domains ||= undefined; // the node asks again for each file
+    delete this.#state.chosen.sheet;
+    delete this.#state.chosen.hidden_rows;
     this.#refresh({ file: file && load(file), read: null, corrections: new Map() });
   }
 

@@ -85,12 +85,12 @@ func (d *detector) addCell(e *evidence, cell string, row []string) {
 		isSimilar := d.form.resembles(cell) && (key == "" || !slices.Contains(row, key))
 		e.seen[hash] = value{isSimilar: isSimilar, isLoneKey: isKey}
 		e.similar += oneIf(isSimilar)
-		if isSimilar && e.damaged == "" && !d.form.isKey(d.form.pad(cell)) && !d.form.isTooShort(cell) {
+		if isSimilar && e.damaged == "" && !d.form.Accepts(d.form.pad(cell)) && !d.form.isTooShort(cell) {
 			e.damaged = shorten(cell)
 		}
 		e.words += oneIf(d.form.fitsByChance(cell))
 	}
-	e.hasKey = e.hasKey || e.isMostlySimilar() && d.form.isKey(d.form.pad(cell))
+	e.hasKey = e.hasKey || e.isMostlySimilar() && d.form.Accepts(d.form.pad(cell))
 }
 
 func oneIf(condition bool) int {

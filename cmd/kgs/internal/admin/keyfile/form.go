@@ -57,23 +57,20 @@ func (f Form) fits(text string) bool {
 	return space.Length >= f.space.Length && space.Length <= f.longest && space.Contains(text)
 }
 
-// isKey reports whether a text is an intact key, in any spelling that the cluster may accept.
-func (f Form) isKey(text string) bool {
+// Accepts reports whether a text is an intact key, in any spelling that the cluster may accept.
+func (f Form) Accepts(text string) bool {
 	return (f.fits(text) || f.mayForgive(text)) && !f.isTooShort(text)
 }
 
 // isClearlyKey reports whether a cell is a key, and not a word or a number that fits by chance.
 func (f Form) isClearlyKey(cell string) bool {
 	cell = f.pad(cell)
-	return f.isKey(cell) && !f.fitsByChance(cell)
+	return f.Accepts(cell) && !f.fitsByChance(cell)
 }
-
-// Accepts reports whether a text may be a key of the key space.
-func (f Form) Accepts(text string) bool { return f.isKey(text) }
 
 // isEmpty reports whether a cell has no value. NULL can be a key of four characters.
 func (f Form) isEmpty(cell string) bool {
-	return cell == "" || cell == `\N` || strings.EqualFold(cell, "NULL") && !f.isKey(cell)
+	return cell == "" || cell == `\N` || strings.EqualFold(cell, "NULL") && !f.Accepts(cell)
 }
 
 func (f Form) mayGrow() bool { return f.longest > f.space.Length }
@@ -85,12 +82,12 @@ func (f Form) extraLength(key string) int {
 
 // mayBeDamagedKey reports whether a text is no key in any spelling, but may have been made from one.
 func (f Form) mayBeDamagedKey(text string) bool {
-	return !f.isKey(text) && (f.diagnose(text) != unknown || f.hasNumberIn(text))
+	return !f.Accepts(text) && (f.diagnose(text) != unknown || f.hasNumberIn(text))
 }
 
 // resembles reports whether a text is a key, or what has become of one.
 func (f Form) resembles(text string) bool {
-	if f.isKey(text) || f.isTooShort(text) || f.hasOtherPrefix(text) {
+	if f.Accepts(text) || f.isTooShort(text) || f.hasOtherPrefix(text) {
 		return true
 	}
 

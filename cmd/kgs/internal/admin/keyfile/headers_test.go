@@ -2,6 +2,7 @@ package keyfile
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/rowfile"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -68,7 +70,7 @@ func TestColumnNamesAHeaderWithTheFormOfAKey(t *testing.T) {
 }
 
 func TestAListOfWordsHasOneHeader(t *testing.T) {
-	for _, count := range []int{2, 3 * maxHeaders} {
+	for _, count := range []int{2, 2 * rowfile.HeaderRows} {
 		got := mustRead(t, tableOf("code", count, func(int) string { return "qwertz" }), letters, "")
 		check.Equal(t, len(got.entries), count)
 		check.Contains(t, got.hints, "wrong case")
@@ -76,7 +78,7 @@ func TestAListOfWordsHasOneHeader(t *testing.T) {
 }
 
 func TestARowOfAnotherTableIsNoHeader(t *testing.T) {
-	for _, key := range []string{"446124", `"446,124.00"`, "Jr.;446124", "4.46124E+05"} {
+	for _, key := range []string{"446124", `"446,124.00"`, "Jr.;446124", "4.46124E+05", `"4,46124E+05"`, "'446124"} {
 		got := mustRead(t, "name,no\nAnn,"+key+"\n770152,Bo\n770153,Cy\n770154,Di\n", pins, "1")
 		check.DeepEqual(t, got.texts(), []string{"Ann", "770152", "770153", "770154"})
 		check.Contains(t, got.hints, "line 2 has a key in it")
@@ -120,4 +122,22 @@ func TestALineWithAKeyInItIsNoHeader(t *testing.T) {
 	}
 
 	check.DeepEqual(t, mustRead(t, "kunden\nQUCAVL\n", letters, "kunden").texts(), []string{"QUCAVL"})
+}
+
+func TestASecondHeaderIsSkippedOnlyIfItIsTheSame(t *testing.T) {
+	const table = "no,name\n770152,Ann\n"
+	check.DeepEqual(t, mustRead(t, table+"No, Name\n770153,Bo\n", pins, "no").texts(), []string{"770152", "770153"})
+
+	for _, second := range []string{"name,no\nBo,770153\n", "zip,no\n560001,770153\n", "name;no\nBo;770153\n"} {
+		_, err := read(strings.NewReader(table+"770154,Cy\n770155,Di\n"+second), pins, "no")
+		check.Contains(t, fmt.Sprint(err), "line 5 is a second header row")
+	}
+}
+
+func TestALabelMakesATitleOfAllButAKey(t *testing.T) {
+	const table = "name,no\nAnn,770152\n"
+	check.DeepEqual(t, mustRead(t, "Exported on:,2026-05-01\n"+table, pins, "no").texts(), []string{"770152"})
+
+	_, err := read(strings.NewReader("Note:,446124\n"+table), pins, "no")
+	check.Contains(t, fmt.Sprint(err), "line 2 is a header row, but rows are above it")
 }

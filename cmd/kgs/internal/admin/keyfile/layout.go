@@ -50,7 +50,7 @@ const maxColumns = 5000
 func (r *Reader) findLayout() (layout, error) {
 	shape, isTable := rowfile.FindShape(r.rows.Ahead)
 	t := table{shape}
-	namesList := slices.ContainsFunc(r.rows.Ahead[:min(len(r.rows.Ahead), maxHeaders)], func(l rowfile.GridLine) bool {
+	namesList := slices.ContainsFunc(r.rows.Ahead[:min(len(r.rows.Ahead), rowfile.HeaderRows)], func(l rowfile.GridLine) bool {
 		return r.isChoice(l.Value())
 	})
 
@@ -98,11 +98,14 @@ func areGroupedNumbers(sample []rowfile.GridLine) bool {
 // choose returns the layout for a column's name or number.
 func (t table) choose(choice string) (layout, error) {
 	var matches []int
-	for _, row := range t.Rows[:min(len(t.Rows), maxHeaders)] { // a spreadsheet pads a title to the width of its table
+	for _, row := range t.Rows[:min(len(t.Rows), rowfile.HeaderRows)] { // a spreadsheet pads a title to the width of its table
 		for column, cell := range row {
-			if strings.EqualFold(cell, choice) && !slices.Contains(matches, column) {
+			if strings.EqualFold(cell, choice) {
 				matches = append(matches, column)
 			}
+		}
+		if matches != nil {
+			break
 		}
 	}
 

@@ -20,3 +20,8 @@ func TestStrayQuotesHideNoKey(t *testing.T) {
 	}
 	check.DeepEqual(t, keys, []string{"100001", "100002", "100003"})
 }
+
+func TestDittoMarksOfTwoTablesHideNoKey(t *testing.T) {
+	got := mustRead(t, "pin\tnote\n100001\tx\n100002\t\"\n100003,\"\n", pins, "pin")
+	check.Equal(t, len(got.entries), 3)
+}

@@ -32,6 +32,9 @@ type entry struct {
 // file reads codes and references.
 type file struct{ rows *rowfile.File }
 
+// maxCode is more than the length of any code, however it is grouped.
+const maxCode = 200
+
 // mixed matches capitals and digits in turn.
 var mixed = lazy.Regexp(`^[A-Z\d-]*(\d[A-Z]+\d|[A-Z]\d+[A-Z])[A-Z\d-]*$`)
 
@@ -46,8 +49,10 @@ func openFile(r io.Reader, mayBeCode func(cell string) bool) (file, error) {
 	rows, err := rowfile.Open(r, rowfile.Columns{
 		Known:    append([]string{codeName, referenceName}, orderNames...),
 		Headless: []string{codeName, referenceName},
-		IsValue:  func(cell string) bool { return strings.ContainsAny(cell, "0123456789") },
-		FitsMain: func(cell string) bool { return isLikeCode(cell) || mayBeCode(cell) },
+		FitsMain: func(cell string) bool {
+			code := withoutGuard(cell)
+			return isLikeCode(code) || code != "" && len(code) <= maxCode && mayBeCode(code)
+		},
 	})
 	if err != nil {
 		return file{}, err
@@ -90,12 +95,16 @@ func (f file) next() (entry, error) {
 
 	name, err := referenceColumn(row.Names)
 	e := entry{line: row.Line, code: row.Cell(codeName), reference: row.Cell(name), fault: err}
+	cell, isText := e.reference, row.IsText(name)
 	isExportedTable := slices.Contains(f.rows.Names, undoneName)
-	isJSON := f.rows.Names == nil
-	isExact := isExportedTable || isJSON // JSON has neither padding nor thousands separators
+	isExact := isExportedTable || f.rows.Names == nil // JSON has neither padding nor thousands separators
 	if isExportedTable {
 		e.code = textfile.FromInert(textfile.FromInertSemicolons(e.code))
 		e.reference = textfile.FromInert(textfile.FromInertSemicolons(e.reference))
+	} else if !isExact {
+		e.code = withoutGuard(e.code)
+		e.reference = withoutGuard(cell)
+		isText = isText || e.reference != cell
 	}
 
 	switch {
@@ -108,31 +117,37 @@ func (f file) next() (entry, error) {
 		e.fault = errors.New("the row says that the redemption was undone: remove the row")
 	case rowfile.IsError(e.reference):
 		e.fault = errors.New("the reference is a formula that has failed, or that has no result: correct it in a spreadsheet")
+	case rowfile.IsDecimal(e.code) && row.IsText(codeName): // the cluster would read 12345.0 as 123450
+		e.fault = errors.New("the code has a decimal point, which no code has")
 	case rowfile.IsDecimal(e.code):
 		e.fault = errors.New("a spreadsheet has changed the code: " + exportAgain)
-	case isReformatted(e.reference, isJSON && row.HasQuoted(e.reference)):
+	case rowfile.IsDecimal(e.reference) && !isText:
 		e.fault = errors.New("a spreadsheet has changed the reference: " + exportAgain)
 	case isExact:
-	case rowfile.IsGrouped(e.reference):
+	case rowfile.IsGrouped(e.reference) && !isText:
 		e.fault = errors.New("the reference has thousands separators: remove them" + orJSON)
-	case isPadded(e.reference, row):
+	case isPadded(e.reference, row.HasQuoted(cell)):
 		e.fault = errors.New("the reference ends with a separator or a quote, as in a padded line: remove what follows the reference" + orJSON)
 	}
 	return e, nil
 }
 
-// isReformatted reports whether a program may have rewritten a reference as a number. A JSON string such as "1001.00"
-// is meant as text. But "1001.0" and "1.2E+11" are what pandas and a converted spreadsheet write, even as strings.
-func isReformatted(reference string, isJSONString bool) bool {
-	isMeantAsText := isJSONString && !strings.HasSuffix(reference, ".0") && !strings.ContainsAny(reference, "eE")
-	return rowfile.IsDecimal(reference) && !isMeantAsText
+// withoutGuard returns 000123 for '000123 and ="000123", with which an export keeps a spreadsheet from changing a cell.
+func withoutGuard(cell string) string {
+	for _, guard := range [][2]string{{`="`, `"`}, {"'", "'"}, {"'", ""}} {
+		rest, hasStart := strings.CutPrefix(cell, guard[0])
+		if text, hasEnd := strings.CutSuffix(rest, guard[1]); hasStart && hasEnd {
+			return text
+		}
+	}
+	return cell
 }
 
 // isPadded reports whether the padding of a line has changed its reference. Spaces after the cell "1001" turn the
 // closing quote into a part of the reference. In the cell "TV 55""", the reference does end with a quote.
-func isPadded(reference string, row rowfile.Row) bool {
+func isPadded(reference string, isQuoted bool) bool {
 	if strings.HasSuffix(reference, `"`) {
-		return !row.HasQuoted(reference)
+		return !isQuoted
 	}
 	return strings.TrimRight(reference, rowfile.Separators) != reference
 }

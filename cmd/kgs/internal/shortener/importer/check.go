@@ -15,16 +15,15 @@ import (
 var errDeleted = errors.New("its link was deleted")
 
 // The cluster reports a mismatch if an earlier import has made another link of the same row. It does
-// not say what differs. A row's key ignores the punctuation at the end of its URL, see linkfile.Row.Basis.
+// not say what differs.
 var (
-	errOtherPassword = errors.New("an earlier import created this link with another password, " +
-		"or with other punctuation at the end of its URL; " + adviceMismatch)
-	errOtherValues = errors.New("an earlier import created this link with other values: " +
-		"the punctuation at the end of its URL, or its tags, creation date, limits, owner or visits; " + adviceMismatch)
+	errOtherPassword = errors.New("an earlier import created this link with another password; " + adviceMismatch)
+	errOtherValues   = errors.New("an earlier import created this link with other values, " +
+		"such as its creation date, limits, owner or visits; " + adviceMismatch)
 )
 
 // adviceMismatch does not advise --anew for the whole file, which would double all other rows. Nor does
-// it advise a search for the whole URL, which may end differently, or be too long for a query.
+// it advise a search for the whole URL, which may be too long for a query.
 const adviceMismatch = "find that link by a part of its URL with 'kgs links list --query TEXT', and change it with 'kgs links update KEY', " +
 	"or import only this row with --anew for a second link"
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -68,12 +69,32 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	switch {
 	case len(fields) == 0:
 		return im.existing(&link, want)
+	case im.isGuarded(row) && wasChangedSince(link, row):
+		return rowResult{err: fmt.Errorf("it was changed since the export, and differs in %s; %s", strings.Join(fields, ", "), adviceStale)}
 	case im.overwrite:
-		return planOverwrite(link, want, fields, row.LastEdit)
+		planned := planOverwrite(link, want, fields, row.LastEdit)
+		if im.isGuarded(row) {
+			planned.change.IfVersion = &link.Version
+		}
+		return planned
 	case want.History.Restore:
 		return rowResult{err: differsError{fields, want.History.UpdatedAt.After(link.UpdatedAt)}}
 	}
 	return rowResult{err: taken.Err}
+}
+
+const adviceStale = "to undo that, name its key instead of --all or --tag, or add --ignore version"
+
+var errDeletedSince = errors.New("it was deleted since the export; " + adviceStale)
+
+// isGuarded reports whether a row must not undo what has happened to its link since the export.
+func (im *importer) isGuarded(row linkfile.Row) bool { return im.overwrite && row.Version != nil }
+
+// wasChangedSince reports whether a link has another version than its row, or has taken the place of the row's link.
+func wasChangedSince(link client.Link, row linkfile.Row) bool {
+	created := row.Link.History.CreatedAt
+	isSuccessor := created.Nanosecond() != 0 && link.CreatedAt.After(created) // unless a spreadsheet has rounded the time
+	return int(link.Version) != *row.Version || isSuccessor
 }
 
 // hasShrunkLimit reports whether an earlier import lowered the link's visit limit on purpose. If so, the current import
@@ -105,12 +126,13 @@ func hasShrunkLimit(link client.Link, want client.NewLink) (bool, error) {
 		"would give used visits back: to raise the limit, use 'kgs links update'", want.MaxVisits, link.MaxVisits)
 }
 
-// refuseNew refuses those of a batch's rows that have no link, but may only change one. It returns the other indexes.
+// refuseNew refuses those of a batch's rows that have no link, but may only change one, and the guarded rows of
+// deleted links. It returns the other indexes.
 func (im *importer) refuseNew(ctx context.Context, b *batch, indexes []int) (rest []int, err error) {
 	var probes []client.NewLink
 	var doubtful []int
 	for _, i := range indexes {
-		if row := b.rows[i]; row.FaultIfNew != nil {
+		if row := b.rows[i]; row.FaultIfNew != nil || im.isGuarded(row) {
 			probes = append(probes, client.NewLink{URL: row.Link.URL, Domain: row.Link.Domain, Alias: row.Link.Alias})
 			doubtful = append(doubtful, i)
 		}
@@ -131,9 +153,14 @@ func (im *importer) refuseNew(ctx context.Context, b *batch, indexes []int) (res
 	}
 
 	for at, i := range doubtful {
-		if answers[at].Err == nil {
-			b.results[i] = rowResult{err: b.rows[i].FaultIfNew}
-			im.predict.aliases.Release(b.rows[i])
+		row, refusal := b.rows[i], answers[at].Err
+		isDeleted := refusal != nil && refusal.Reserved
+		switch {
+		case isDeleted && im.isGuarded(row):
+			b.results[i] = rowResult{err: errDeletedSince}
+		case row.FaultIfNew != nil && (refusal == nil || isDeleted && row.Link.History.Restore):
+			b.results[i] = rowResult{err: row.FaultIfNew}
+			im.predict.aliases.Release(row)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(indexes), func(i int) bool { return b.results[i].err != nil }), nil

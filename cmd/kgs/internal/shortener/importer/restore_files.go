@@ -36,8 +36,8 @@ func checkSaved(ctx context.Context, file *io.SectionReader, o linkfile.Options)
 	switch {
 	case !fsm.IsBackup(cli.FromStart(file)):
 		return checkLinkFile(ctx, file, o)
-	case hasNames(o) || o.Format != "":
-		return savedFile{}, errors.New("a backup has no columns: leave out --map, --ignore and --from")
+	case hasNames(o) || o.Format != "" || o.Sheet != "":
+		return savedFile{}, errors.New("a backup has no columns: leave out --map, --ignore, --from and --sheet")
 	}
 	return checkBackup(ctx, file)
 }

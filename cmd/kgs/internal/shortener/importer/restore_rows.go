@@ -35,10 +35,11 @@ type chosenRows struct {
 	choice
 	ctx context.Context // ends a long search
 
-	seen       map[string]bool     // has an entry for each of the names
-	namesakes  map[string][]string // for the key of each name, the links with that key in other domains
-	chosen     int
-	unreadable int // rows that were skipped, although their key is unknown
+	seen        map[string]bool     // has an entry for each of the names
+	namesakes   map[string][]string // for the key of each name, the links with that key in other domains
+	hasVersions bool
+	chosen      int
+	unreadable  int // rows that were skipped, although their key is unknown
 }
 
 func (c choice) of(ctx context.Context, rows savedRows) *chosenRows {
@@ -63,6 +64,10 @@ func (r *chosenRows) Next() (linkfile.Row, error) {
 
 		r.chosen++
 		row.Link.History.Restore = true
+		if len(r.names) > 0 { // whoever names a link means it
+			row.Version = nil
+		}
+		r.hasVersions = r.hasVersions || row.Version != nil
 		if row.Fault == nil && row.Link.Alias == "" {
 			row.Fault = linkfile.ErrNoKey
 		}

@@ -77,11 +77,17 @@ func OpenFile(cmd *cobra.Command, path string) (File, error) {
 	}
 	defer in.Close()
 
+	const advice = "%w; set TMPDIR to a directory with room for the input, or name a file"
 	copied, err := tempfile.New("kgs-input-")
 	if err != nil {
-		return File{}, fmt.Errorf("%w; set TMPDIR to a directory with room for the input, or name a file", err)
+		return File{}, fmt.Errorf(advice, err)
 	}
-	size, err = io.Copy(copied, in)
+
+	// Without the file's ReadFrom and the input's WriteTo, an error says which of the two has failed.
+	size, err = io.Copy(io.NewOffsetWriter(copied, 0), struct{ io.Reader }{in})
+	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Path == copied.Name() {
+		err = fmt.Errorf(advice, err)
+	}
 	if err != nil {
 		return File{}, errors.Join(err, copied.Close())
 	}

@@ -9,10 +9,18 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
 // maxDiagnosed limits the lines of a file that syntaxError examines, because it parses the file once for each.
 const maxDiagnosed = 1000
+
+var (
+	jsonStart = lazy.Regexp(`(?m)^\s*\{`)
+	// jsonComment matches a line with // or /* outside of quotes, but not in a URL.
+	jsonComment = lazy.Regexp(`^(([^"'#]|"(\\.|[^"\\])*")*([^"'#:]|"(\\.|[^"\\])*"))?/[/*]`)
+)
 
 // syntaxError returns the line, the cause and the cure for a common mistake in a file that is not YAML. The
 // parser names its own state instead, and often the line before. No message has a value, which may be a secret.
@@ -21,6 +29,10 @@ func syntaxError(text string, parserErr error) error {
 	lines := slices.Collect(strings.Lines(text))
 	if len(lines) == 0 || len(lines) > maxDiagnosed {
 		return errors.New(cause)
+	}
+
+	if at := slices.IndexFunc(lines, jsonComment().MatchString); at >= 0 && jsonStart().MatchString(text) {
+		return fmt.Errorf("line %d: JSON has no comments: remove this one, or start it with a space and #", at+1)
 	}
 
 	valid := len(lines) - 1

@@ -38,3 +38,15 @@ func TestAMistakeInYAMLIsNamed(t *testing.T) {
 	_, err := parseFile([]byte("```yaml\nnode-id: n1\n```\n"))
 	check.Contains(t, fmt.Sprint(err), "line 1: this is no setting")
 }
+
+func TestACommentInJSONIsReportedAtItsLine(t *testing.T) {
+	const url = `"base-url": "https://s.test/ //a",`
+	for text, want := range map[string]string{
+		"// ours\n{\n" + url + "\n\"auth\": \"on\"\n}\n":      "line 1: JSON has no comments",
+		"{\n" + url + "\n  // for now\n\"auth\": \"on\"\n}\n": "line 3: JSON has no comments",
+		"{\n" + url + " /* for now */\n\"auth\": \"on\"\n}\n": "line 2: JSON has no comments",
+	} {
+		_, err := parseFile([]byte(text))
+		check.Contains(t, fmt.Sprint(err), want)
+	}
+}

@@ -2,7 +2,6 @@ package keyfile
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,9 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
-// maxHeaders limits the lines above the keys: a title, details of the export, and the name of
-// the column.
-const maxHeaders = 10
+// This file tells package rowfile which words may hide a key, so that it takes no such line for a header.
 
 // looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026".
 // O-12345 is not.
@@ -29,81 +26,45 @@ func looksLikeName(text string) bool {
 	return letters > 0 && digits <= 1 || letters > 2 && strings.Contains(text, " ")
 }
 
-// skipHeaders removes the words above the first key from the sample, and notes each line. It does
-// not guess whether a valid key is a header, because one exclusion too many costs nothing.
-func (r *Reader) skipHeaders(isRefused func(string) (bool, error)) error {
-	count, err := r.countHeaders(isRefused)
-	if err != nil {
-		return err
-	}
-
-	for _, header := range r.rows.Ahead[:count] {
-		name := r.nameOf(header)
-		r.headers[header.Text] = !r.isChoice(name) || !r.form.isKey(name) // further down, it may be that key
-		r.notes = append(r.notes, fmt.Sprintf("line %d is a header: %q", header.Number, shorten(header.Value())))
-		if !r.layout.isTable() {
-			r.layout.name = fmt.Sprintf("1 (%.30q)", name)
-		}
-	}
-	r.rows.Ahead = r.rows.Ahead[count:]
-	return nil
-}
-
-// countHeaders returns the number of lines above the keys.
-func (r *Reader) countHeaders(isRefused func(string) (bool, error)) (count int, err error) {
-	for i, l := range r.rows.Ahead[:min(len(r.rows.Ahead), maxHeaders+1)] {
-		name := r.nameOf(l)
+// vocabulary describes the keys to package rowfile. Words that the cluster accepts as a key are data, because
+// one exclusion too many costs nothing.
+func (r *Reader) vocabulary(isRefused func(text string) bool) rowfile.Vocabulary {
+	isData := func(row []byte) bool {
+		name := r.nameOf(rowfile.GridLine{Text: string(row)})
 		if r.isChoice(name) {
-			return i + 1, nil
+			return false
 		}
-		if !r.form.isWords(name) {
-			return count, nil
-		}
-		if r.form.hidesKey(name) || r.hasKeyBeside(name, l) {
-			r.doubtfulHeader = l.Number
-			return count, nil
-		}
-
-		if r.form.isKey(name) {
-			if isRefused == nil {
-				return count, nil
-			}
-			if refused, err := isRefused(name); err != nil || !refused {
-				return count, err
-			}
-		}
-
-		// Cells that do not fit the columns are a title only above a header. Otherwise they are a
-		// row whose key has moved.
-		if _, fault := r.keyOf(l); fault == "" || !r.layout.hasSeveralValues(l) {
-			count = i + 1
-		}
+		return !r.form.isWords(name) || r.form.hidesKey(name) || r.form.Accepts(name) && !isRefused(name)
 	}
 
-	// Without a key below them, the words are rather the keys of another key space.
-	return min(count, 1), nil
+	meanings := func(cells []string) []rowfile.Meaning {
+		meanings := make([]rowfile.Meaning, len(cells))
+		if at := slices.IndexFunc(cells, r.isChoice); at >= 0 {
+			meanings[at] = rowfile.Known
+		}
+		return meanings
+	}
+	return rowfile.Vocabulary{Meanings: meanings, IsData: isData, IsValue: r.form.isKeyCell}
 }
 
-// nameOf returns the text of a line that may be a header.
+// nameOf returns the text of a line that may be a header: that in the column of the keys, or else its label.
 func (r *Reader) nameOf(l rowfile.GridLine) string {
 	text, _ := r.keyOf(l)
+	if label := l.Cells(r.layout.separator)[0]; strings.HasSuffix(label, ":") && !r.form.resembles(text) && !r.form.mayBeDamagedKey(text) {
+		return label
+	}
 	return cmp.Or(text, l.Value()) // a spreadsheet pads a title to the width of its table
 }
 
-// hasKeyBeside reports whether a line whose key column has words is rather a row with its key in another column, as
-// after tables with different columns were joined. A label such as "Total:" may precede any number.
-func (r *Reader) hasKeyBeside(words string, l rowfile.GridLine) bool {
-	isLabel := isColumnName(words) || strings.HasSuffix(words, ":")
-	return r.layout.isTable() && !isLabel && r.form.hasKeyCell(l, rowfile.Separators)
+// isKeyCell reports whether a cell of any column is a key or a reformatted number.
+func (f Form) isKeyCell(cell string) bool {
+	return !looksLikeName(cell) && (f.isClearlyKey(cell) || f.diagnose(cell) == formatted)
 }
 
 // hasKeyCell reports whether one of some separators splits a key or a reformatted number off a line.
 func (f Form) hasKeyCell(l rowfile.GridLine, separators string) bool {
-	isKey := func(cell string) bool {
-		return !looksLikeName(cell) && (f.isClearlyKey(cell) || f.diagnose(cell) == formatted)
-	}
 	return strings.ContainsFunc(separators, func(separator rune) bool {
-		return slices.ContainsFunc(l.Cells(separator), isKey)
+		return slices.ContainsFunc(l.Cells(separator), f.isKeyCell)
 	})
 }
 
@@ -126,7 +87,7 @@ func (f Form) hidesKey(text string) bool {
 		return false
 	case f.diagnose(text) == wrongCase:
 		return true
-	case f.isKey(text): // the cluster judges it
+	case f.Accepts(text): // the cluster judges it
 		return false
 	}
 
@@ -196,7 +157,7 @@ func (f Form) isProse(text string) bool {
 func isColumnName(word string) bool { return slices.Contains(columnNames, strings.ToLower(word)) }
 
 func (f Form) isKeyInAnyCase(text string) bool {
-	return f.isKey(text) || f.diagnose(text) == wrongCase
+	return f.Accepts(text) || f.diagnose(text) == wrongCase
 }
 
 // isChoice reports whether the user has named the column with this text.
