@@ -82,7 +82,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs token generate":          {"", ""},
 	"kgs token list":              {"", "GET /v1/tokens"},
 	"kgs snapshot save":           {"new.backup", ""},
-	"kgs snapshot restore":        {"a.backup", "PUT /v1/cluster/snapshot"},
+	"kgs snapshot restore":        {"a.backup --yes", "PUT /v1/cluster/snapshot"},
 	"kgs snapshot status":         {"a", "GET /v1/cluster/restores/{id}"},
 	"kgs snapshot list":           {".", ""},
 	"kgs snapshot inspect":        {"a.backup", ""},

@@ -155,7 +155,7 @@ func TestRestoreDoesNotAdviseToRepeatAnUpdateThatWasUndone(t *testing.T) {
 	newer := c.links("", "export", cli.ExitOK, "")
 	c.links(c.export, "restore - --all", cli.ExitServer, "--overwrite puts its fields back")
 
-	c.run(t, "snapshot restore "+c.backup)
+	c.run(t, "snapshot restore --yes "+c.backup)
 	c.links(newer, "restore - --all", cli.ExitServer, "if you have restored a backup to undo them, leave it at that")
 }
 

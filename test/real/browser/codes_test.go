@@ -109,7 +109,7 @@ func TestCodes(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	command(t, node, "", "snapshot", "save", backup)
 	other, admin := guarded(t)
-	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto")
+	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto", "--yes")
 	p = open(t, 360, other.URL+"/ui/#vouchers")
 	p.signIn(admin, "admin")
 	p.shows("#health[data-state=bad]", "steps left")

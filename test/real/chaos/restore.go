@@ -104,7 +104,7 @@ func (r *run) changedSince(moment time.Duration) []string {
 
 // snapshot runs kgs snapshot like an admin does.
 func (r *run) snapshot(what, file string) error {
-	cmd := exec.Command(proc.Binary(r.tb), "snapshot", what, file, "--addr", strings.Join(r.cluster.URLs(), ","))
+	cmd := exec.Command(proc.Binary(r.tb), "snapshot", what, file, "--yes", "--addr", strings.Join(r.cluster.URLs(), ","))
 	cmd.Env = append(os.Environ(), "NO_PROXY=*")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("kgs snapshot %s: %w: %s", what, err, strings.TrimSpace(string(out)))

@@ -88,7 +88,7 @@ func TestS3SaveAndRestore(t *testing.T) {
 	check.Contains(t, env.kgs(t, "snapshot", "list", "s3://backups/für uns", "--json"), `"written":`+ownTime)
 
 	env.kgs(t, "links", "create", "https://example.org/newer")
-	check.Contains(t, env.kgs(t, "snapshot", "restore", object, "--json"),
+	check.Contains(t, env.kgs(t, "snapshot", "restore", object, "--yes", "--json"),
 		`"links":10000,"links_lost":1`)
 	env.kgsFails(t, "kgs snapshot list", "snapshot", "inspect", "s3://backups/none")
 	env.kgsFails(t, "create the bucket", "snapshot", "save", "s3://missing/a")

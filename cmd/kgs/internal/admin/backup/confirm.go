@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // confirmRestore says what a restore discards, and returns an error unless the user agrees.
@@ -40,6 +41,19 @@ To keep the newer links, first run 'kgs snapshot save NEW-FILE', and afterwards
 `)
 	printWarnings(s.Stderr, warnings)
 	return question.Ask(fmt.Sprintf("Restore cluster %s?", status.ClusterID), "nothing was restored")
+}
+
+// refuseUnasked returns an error unless the cluster is known to have no link that a restore could discard. now and
+// unread are the results of currentHeader.
+func refuseUnasked(now *pb.BackupHeader, unread error) error {
+	switch {
+	case unread != nil:
+		return fmt.Errorf("nothing was restored, because the cluster's links could not be counted: %w", unread)
+	case now.Links > 0:
+		return cli.Local(fmt.Errorf("nothing was restored: the cluster has %s, and a restore discards all that the backup lacks; "+
+			"add --yes to restore anyway", display.Plural(now.Links, "link")))
+	}
+	return nil
 }
 
 // lookupTimeout limits the requests for the facts in the question.

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -20,16 +21,17 @@ func TestMain(m *testing.M) { kgs.Main(m) }
 func TestRestoreAsks(t *testing.T) {
 	var restored atomic.Bool
 	url := clitest.API(t, map[string]http.HandlerFunc{
-		"GET /v1/cluster": clitest.Answer(200, clitest.Status),
-		"GET /metrics":    clitest.Answer(200, "kgs_links 1.2e+06\n"),
+		"GET /v1/cluster":          clitest.Answer(200, clitest.Status),
+		"GET /metrics":             clitest.Answer(200, "kgs_links 1.2e+06\n"),
+		"GET /v1/cluster/snapshot": headerAnswer(t, func(*pb.BackupHeader) {}),
 		"PUT /v1/cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
 			restored.Store(true)
 			clitest.Answer(200, `{"index":15}`)(w, r)
 		},
 	})
 	kgs.CheckQuestion(t, clitest.Question{
-		Says:        []string{"has 1200000 links now"},
-		AsksScripts: true,
+		Says:     []string{"has 1200000 links now"},
+		NeedsYes: true,
 		Prepare: func(*testing.T) ([]string, func() bool) {
 			restored.Store(false)
 			return []string{"snapshot", "restore", goldenBackup, "--addr", url}, restored.Load
@@ -67,7 +69,7 @@ func TestSaveAsksBeforeItOverwrites(t *testing.T) {
 	check.NoError(t, err)
 	info, err := verify(bytes.NewReader(backup))
 	check.NoError(t, err)
-	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster/snapshot": clitest.Answer(200, string(backup))})
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster/snapshot": backupAnswer(t, func(*pb.BackupHeader) {})})
 
 	for old, says := range map[string][]string{
 		string(backup) + "!": {"backup of cluster " + info.ClusterID, display.Time(info.Time)},

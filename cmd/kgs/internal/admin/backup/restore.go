@@ -44,8 +44,8 @@ standard input. Anything but a file is first copied to TMPDIR.
     were revoked before the backup. That can include the token of this command.
 
 On a terminal, the command says what it will discard, and which key spaces it will end,
-suspend or make grow. Then it asks. It does not ask with --yes or --format json, or if its
-input or output is redirected.
+suspend or make grow. Then it asks. With --format json, or if its input or output is
+redirected, it cannot ask, and needs --yes unless the cluster has no link.
 
 The cluster keeps serving while it prepares the restore, and discards those changes too.
 Ctrl-C and --timeout cancel the restore. With --detach, it continues without the command,
@@ -99,7 +99,14 @@ that inspect prints as "count from", and give the sum as --floor NAME=POSITION.`
 			return err
 		}
 
-		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
+		now, unread := currentHeader(lookup, s)
+		if !question.IsConfirmed() && !question.IsDueOnTerminal() {
+			if err := refuseUnasked(now, unread); err != nil {
+				return err
+			}
+		}
+
+		warnings := restoreWarnings(now, unread, info.header, floors.Floors)
 		if listsAsRevoked(info.header, f.Token) {
 			warnings = append(warnings, "the backup lists this command's token as revoked, so the restore revokes it; "+adviceAdminToken)
 		}

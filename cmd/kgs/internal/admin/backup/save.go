@@ -21,7 +21,8 @@ func newSave(f *commandFlags) *cobra.Command {
 		Short: "Back up the running cluster to a file",
 		Long: `Back up the running cluster to a file. The backup is written under a temporary name,
 verified, and then renamed to FILE. FILE can also be s3://BUCKET/NAME. If it exists, the
-command asks on a terminal before it overwrites it.
+command asks on a terminal before it overwrites it. Elsewhere it needs --yes to overwrite
+a backup of another cluster that has more links or issued keys than this one.
 
 With -, the backup goes to standard output, and its description to standard error. There,
 and in a device or a pipe, it is complete only if the exit code is 0.
@@ -36,6 +37,11 @@ The file contains all links and the secrets of the key spaces: protect it like a
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 		if question.IsDue() {
 			if err := f.confirmOverwrite(ctx, s, question, args[0]); err != nil {
+				return err
+			}
+		}
+		if !question.IsConfirmed() {
+			if err := f.protectOtherCluster(ctx, s, args[0]); err != nil {
 				return err
 			}
 		}
