@@ -9,8 +9,11 @@
 node-id: n1
 initial-cluster: n1=127.0.0.1:9080
 
+# The node writes a backup every day, and keeps seven. Copy them to another machine.
+backup-dir: /var/lib/private/kgs-backups
+
 # When you add nodes, replace initial-cluster with their cluster addresses. Otherwise this node
-# forms a second cluster if it ever starts without its data.
+# forms a second cluster if it ever starts without its data. It admits them only with TLS; see below.
 #   join: 10.0.0.2:9080,10.0.0.3:9080
 
 # For HTTPS with certificates from Let's Encrypt, add these lines. The node then also listens
@@ -33,3 +36,4 @@ initial-cluster: n1=127.0.0.1:9080
 #tls-cert: /run/credentials/kgs.service/tls_n1.crt
 #tls-key: /run/credentials/kgs.service/tls_n1.key
 #tls-ca: /run/credentials/kgs.service/tls_ca.crt
+#backup-dir: /var/lib/private/kgs-backups

@@ -47,7 +47,7 @@ func TestReadmeSingleNode(t *testing.T) {
 		prelude: `export PATH=$PWD/bin:$PATH; make build; sudo() { "$@"; }`,
 		replace: []string{
 			"```sh\ngo install", "```\ngo install",
-			"systemctl enable --now kgs", "kgs serve --data-dir bin/data --config deploy/kgs.yaml --http-addr 127.0.0.1:8080 " +
+			"systemctl enable --now kgs", "kgs serve --data-dir bin/data --config deploy/kgs.yaml --backup-dir bin/backups --http-addr 127.0.0.1:8080 " +
 				"--cluster-addr 127.0.0.1:9080 --initial-cluster n1=127.0.0.1:9080 >bin/log 2>&1 &",
 			"/var/lib/kgs", "bin/data",
 		},

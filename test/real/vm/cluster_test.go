@@ -46,7 +46,7 @@ func (g *guest) configureCluster() {
 		id := fmt.Sprint("n", i+1)
 		adapt := strings.NewReplacer(
 			"id: n1", "id: "+id, "tls_n1", "tls_"+id, "addr: 10.0.0.1", fmt.Sprint("addr: 10.0.0.", i+1),
-			"kgs.service", unit+".service", "/etc/kgs", "/etc/"+unit, "/lib/kgs", "/lib/"+unit, "Directory=kgs", "Directory="+unit,
+			"kgs.service", unit+".service", "/etc/kgs", "/etc/"+unit, "/lib/kgs", "/lib/"+unit, "/private/kgs", "/private/"+unit, "Directory=kgs", "Directory="+unit,
 		).Replace
 		g.write("/etc/"+unit+"/kgs.yaml", adapt(example)+"\n")
 		g.run(fmt.Sprintf("install -D -m 600 -t /etc/%s/tls tls/ca.crt tls/admin.token tls/%s.*", unit, id))

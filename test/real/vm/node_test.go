@@ -87,9 +87,8 @@ END`)
 }
 
 func testBackups(g *guest) {
-	g.write("/etc/kgs/kgs.env", "KGS_BACKUP_DIR=/var/lib/private/kgs-backups\n")
-	g.run("systemctl restart kgs")
 	const scheduled = "/var/lib/private/kgs-backups/kgs-*.backup"
+	g.run("systemctl stop kgs; rm -f " + scheduled + "; systemctl start kgs")
 	g.await("ls " + scheduled)
 	g.run("cp " + scheduled + " before.backup; kgs snapshot verify before.backup")
 	g.run("kgs links create https://go.dev/ --alias later; kgs snapshot save - >after.backup")

@@ -300,6 +300,8 @@ func TestPackagedSettings(t *testing.T) {
 	}
 	_, cluster, _ := strings.Cut(text, "#node-id")
 	node := asServe(t, []string{"serve", "--data-dir=/var/lib/kgs", "--config=" + clitest.WriteFile(t, "node-id"+strings.ReplaceAll(cluster, "\n#", "\n"))}, nil)
+	check.Equal(t, single["backup-dir"], "/var/lib/private/kgs-backups")
+	check.Equal(t, node["backup-dir"], single["backup-dir"])
 	if node["auth"] != "on" ||
 		node["tls-key"] != "/run/credentials/kgs.service/tls_n1.key" ||
 		strings.Count(node["initial-cluster"], ",") != 2 {
