@@ -61,9 +61,12 @@ func TestPasswordHidesTheLink(t *testing.T) {
 		unlock().wantStatus(303).wantHeader("Location", "https://private.example/a").wantHeader("Cache-Control", "no-store")
 
 		n.send("PATCH", "/v1/links/door", `{"password":""}`).wantStatus(200) // while a visitor has the form open
+		unlock().wantStatus(303).wantHeader("Location", "https://private.example/a")
+		n.send("GET", "/door", "").wantStatus(410)
+
+		n.send("PATCH", "/v1/links/door", `{"max_visits":0}`).wantStatus(200)
 		unlock().wantStatus(303).wantHeader("Location", "../door?a")
 		n.send("GET", "/door", "").wantStatus(308)
-		n.send("GET", "/door", "").wantStatus(410)
 	})
 }
 

@@ -52,10 +52,42 @@ func TestPreviewLeadsToTheTarget(t *testing.T) {
 		}}))
 		const inApp = "User-Agent: Mozilla/5.0 (Linux; Android 14; wv) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36 WhatsApp/2.24"
 		for _, path := range []string{"/once", "/once+"} {
-			ask(t, s, "GET", path+"?a=%2f&b=2", "", inApp, "Sec-Fetch-Site: none", "Sec-Fetch-User: ?1").wantPage(200, `href="once?a=%2f&amp;b=2"`)
+			ask(t, s, "GET", path+"?a=%2f&b=2", "", inApp).wantPage(200, `<form method="post" action="once/unlock?a=%2f&amp;b=2"`)
 		}
-		ask(t, s, "GET", "/once", "", inApp, "Sec-Fetch-Site: same-origin").wantStatus(200)
-		ask(t, s, "GET", "/once?a=%2f&b=2", "", inApp, "Sec-Fetch-Site: same-origin", "Sec-Fetch-User: ?1").
-			wantStatus(302).wantHeader("Location", "https://a.example/?a=%2f&b=2")
+		ask(t, s, "POST", "/once/unlock?a=%2f&b=2", "", inApp, buttonForm).wantStatus(303).wantHeader("Location", "https://a.example/?a=%2f&b=2")
+	})
+}
+
+const buttonForm = "Content-Type: application/x-www-form-urlencoded"
+
+// A mail scanner looks like a browser, but presses no button.
+func TestOnlyTheButtonUsesUpAOneTimeLink(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		const target, html = "https://secret.example/", "Accept: text/html,*/*"
+		node := nodeWith(t, linksByKey{
+			"once":    {Url: target, MaxVisits: 1},
+			"twice":   {Url: target, MaxVisits: 2},
+			"java":    {Url: target, MaxVisits: 1},
+			"program": {Url: target, MaxVisits: 1},
+		})
+		s := newServer(t, node)
+
+		for _, agent := range []string{firefox, firefox, "User-Agent: Mozilla/5.0 (X11; Linux x86_64) HeadlessChrome/126.0.0.0"} {
+			ask(t, s, "GET", "/once", "", agent, html, "Referer: https://mail.example/inbox").
+				wantPage(200, `action="once/unlock"`, `name="referrer" type="hidden" value="https://mail.example/"`).
+				wantHeader("Location", "").wantHeader("Cache-Control", "no-store")
+		}
+		ask(t, s, "POST", "/once/unlock", "referrer=https://mail.example/", firefox, buttonForm).wantStatus(303).wantHeader("Location", target)
+		ask(t, s, "POST", "/once/unlock", "", firefox, buttonForm).wantStatus(410)
+		ask(t, s, "GET", "/once", "", firefox, html).wantStatus(410)
+		node.countVisits(s)
+		check.Equal(t, node.visitsOf("once").GetVisits(), 1)
+
+		// Other links and programs need no button.
+		ask(t, s, "GET", "/twice", "", firefox, html).wantStatus(302)
+		ask(t, s, "GET", "/twice", "", firefox, html).wantStatus(302)
+		ask(t, s, "GET", "/java", "", "User-Agent: Java/21.0.2", html).wantStatus(302)
+		ask(t, s, "GET", "/program", "", "User-Agent: shop/1.0", "Accept: */*").wantStatus(302)
 	})
 }

@@ -11,7 +11,8 @@
 //
 // Before its start time (not_before), a link answers 404, so that its target stays hidden. It answers 410 once it has
 // expired or reached its visit limit. To keep that limit exact, each visit of such a link goes through the raft log. A
-// HEAD request does not count as a visit, and bots do not use up the limit.
+// HEAD request does not count as a visit, and bots do not use up the limit. A browser uses up a one-time link only
+// with a button.
 package redirect
 
 import (

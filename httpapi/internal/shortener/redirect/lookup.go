@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // lookUp finds the link that a visitor requests, and returns an error unless that link currently redirects. It also
@@ -59,7 +60,7 @@ func neverExisted(err error) bool {
 //
 // If the link has a visit limit and isVisit is true, checkLimits also uses up one of the allowed visits, with a write
 // to the raft log. These requests use up none: HEAD requests, previews, prefetches, requests from bots that follow
-// links on their own, and requests from visitors who have yet to enter the link's password.
+// links on their own, and requests from visitors who have yet to enter the link's password or to press its button.
 func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, h.node.Now().UnixMilli()) != nil && !h.Health.Leaderless() {
 		// The limit may have been changed through another node. Without a leader, the local
@@ -74,12 +75,18 @@ func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, is
 	if err := fsm.Unusable(link, h.node.Now().UnixMilli()); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, fsm.LinkName(key))
 	}
-	if link.MaxVisits == 0 || !isVisit || link.PasswordHash != "" || h.Visits.IsUninvited(r) {
+	if link.MaxVisits == 0 || !isVisit || link.PasswordHash != "" || h.Visits.IsUninvited(r) || h.needsButton(r, link) {
 		return link, nil
 	}
 
 	outcome := h.node.VisitLink(ctx, key, "")
 	return outcome.Link, outcome.Err
+}
+
+// needsButton reports whether a visitor must press a button to use a one-time link. Mail scanners open every link
+// before its recipient does, and look exactly like a browser, but they submit no forms.
+func (h *Handler) needsButton(r *http.Request, link *pb.Link) bool {
+	return link.MaxVisits == 1 && r.Method == http.MethodGet && request.PrefersPage(r.Header) && !h.Visits.IsTool(r)
 }
 
 // markAge tells the client how old the response of a follower may be.

@@ -58,6 +58,7 @@ func acceptsPage(header http.Header) bool {
 
 type previewPage struct {
 	Key, Short          string // Key is the URL of the button, relative to the page
+	Referrer            string // as in passwordForm
 	Host, Target, Title string // "" if visits are limited: a preview is no visit
 	Varies              bool   // the link has redirect rules
 	Created             time.Time
@@ -66,7 +67,7 @@ type previewPage struct {
 }
 
 // preview is GET /{key}+: a page that shows the target, unless visits are limited. Its button
-// leads to the short link, so that the visit is counted.
+// leads to the short link, so that the visit is counted. If visits are limited, it posts to /{key}/unlock.
 func (h *Handler) preview(ctx context.Context, c echo.Context, key string) error {
 	r := c.Request()
 	if !acceptsPage(r.Header) {
@@ -93,6 +94,13 @@ func (h *Handler) showPreview(c echo.Context, id string, link *pb.Link) error {
 		page.Key = weburl.WithQuery(page.Key, r.URL.RawQuery)
 	}
 
+	policy := pagePolicy
+	if link.MaxVisits != 0 {
+		policy = formPolicy
+		page.Key = relativeURL(r, key+"/unlock")
+		page.Referrer = siteOf(r.Referer())
+	}
+
 	var buf bytes.Buffer
 	if err := pages.ExecuteTemplate(&buf, "preview", page); err != nil {
 		return err
@@ -100,7 +108,7 @@ func (h *Handler) showPreview(c echo.Context, id string, link *pb.Link) error {
 
 	header := c.Response().Header()
 	header["Cache-Control"] = respond.NoStore
-	header["Content-Security-Policy"] = pagePolicy
+	header["Content-Security-Policy"] = policy
 	respond.Harden(header)
 	return respond.Bytes(c, http.StatusOK, respond.TypeHTML, buf.Bytes())
 }

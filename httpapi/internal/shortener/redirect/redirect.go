@@ -66,8 +66,13 @@ func (h *Handler) followKey(ctx context.Context, c echo.Context, r *http.Request
 	}
 
 	if isVisit {
+		isUninvited := link.MaxVisits != 0 && h.Visits.IsUninvited(r)
+		if !isUninvited && h.needsButton(r, link) { // the button counts the visit
+			return h.showPreview(c, key, link)
+		}
+
 		h.Visits.Count(key, r.Header, h.Site.Country(r), h.node.Now())
-		if link.MaxVisits != 0 && h.Visits.IsUninvited(r) {
+		if isUninvited {
 			return h.deferVisit(c, key, link)
 		}
 	}

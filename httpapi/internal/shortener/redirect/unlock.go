@@ -31,7 +31,7 @@ const maxUnlockBody = 4 << 10 // bytes
 
 var errPasswordRequired = problem.PasswordRequired.Errorf("open it in a browser, or POST the form field password to /{key}/unlock")
 
-// Unlock is POST /{key}/unlock.
+// Unlock is POST /{key}/unlock: the password form, and the button of a link with limited visits.
 func (h *Handler) Unlock(ctx context.Context, c echo.Context) error {
 	key, r := request.PathParam(c, "key"), c.Request()
 	if !paths.IsKey(key) {
@@ -47,12 +47,12 @@ func (h *Handler) Unlock(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if link.PasswordHash == "" {
+	if link.PasswordHash == "" && link.MaxVisits == 0 {
 		return BackToLink(ctx, c)
 	}
 
 	referrer := siteOf(form.Get("referrer"))
-	if link, err = h.visitWithPassword(ctx, r, id, link, form.Get("password")); err != nil {
+	if link, err = h.visitUnlocked(ctx, r, id, link, form.Get("password")); err != nil {
 		return withPasswordForm(err, r, "unlock", referrer)
 	}
 
@@ -62,18 +62,10 @@ func (h *Handler) Unlock(ctx context.Context, c echo.Context) error {
 	return seeOther(c, weburl.Location(passQuery(r, link, h.destination(r, link))))
 }
 
-// visitWithPassword verifies the password. Only then does the log count the visit, if visits
+// visitUnlocked verifies the password, if the link has one. Only then does the log count the visit, if visits
 // are limited.
-func (h *Handler) visitWithPassword(ctx context.Context, r *http.Request, id string, link *pb.Link, text string) (*pb.Link, error) {
-	if text == "" {
-		return nil, errPasswordRequired
-	}
-
-	// A visit that timed out might be used up, so the wait for the hash must leave time for it.
-	err := request.Queue(ctx, r, func(ctx context.Context) error {
-		return h.verifyPassword(ctx, r, link.PasswordHash, text)
-	})
-	if err != nil || link.MaxVisits == 0 {
+func (h *Handler) visitUnlocked(ctx context.Context, r *http.Request, id string, link *pb.Link, text string) (*pb.Link, error) {
+	if err := h.checkPassword(ctx, r, link, text); err != nil || link.MaxVisits == 0 {
 		return link, err
 	}
 
@@ -82,6 +74,20 @@ func (h *Handler) visitWithPassword(ctx context.Context, r *http.Request, id str
 		return nil, errWrongPassword
 	}
 	return outcome.Link, outcome.Err
+}
+
+func (h *Handler) checkPassword(ctx context.Context, r *http.Request, link *pb.Link, text string) error {
+	switch {
+	case link.PasswordHash == "":
+		return nil
+	case text == "":
+		return errPasswordRequired
+	}
+
+	// A visit that timed out might be used up, so the wait for the hash must leave time for it.
+	return request.Queue(ctx, r, func(ctx context.Context) error {
+		return h.verifyPassword(ctx, r, link.PasswordHash, text)
+	})
 }
 
 func readUnlockForm(c echo.Context) (url.Values, error) {

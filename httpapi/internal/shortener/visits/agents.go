@@ -16,6 +16,7 @@ import (
 type agent struct {
 	bot             bool   // not a person with a browser
 	uninvited       bool   // a bot that follows links on its own: a link preview, a crawler, a monitor
+	tool            bool   // one of tools
 	browser, system string // families, without versions
 }
 
@@ -88,7 +89,8 @@ func parseAgent(header string, isCrawler func(string) bool) agent {
 		crawler = parseAgent(strings.ReplaceAll(header, headless, "Chrome"), isCrawler).uninvited
 	}
 
-	found.uninvited = crawler && !isTool(lower, isCrawler)
+	found.tool = isTool(lower, isCrawler)
+	found.uninvited = crawler && !found.tool
 	return found
 }
 
@@ -135,7 +137,7 @@ func isTool(header string, isCrawler func(string) bool) bool {
 	return rest == "" || !strings.Contains(rest, "+http") && !isCrawler("Mozilla/5.0 (; "+rest)
 }
 
-// headless is Chrome without a window. It counts as a tool.
+// headless is Chrome without a window. It is no crawler, because a person's script drives it.
 const headless = "HeadlessChrome"
 
 // tools are command-line programs and HTTP libraries, as they name themselves. They follow a
@@ -160,15 +162,11 @@ func IsPrefetch(header http.Header) bool {
 	return false
 }
 
-// isClick reports whether a person has clicked the link on a page of this service, such as the
-// preview. That lets people through whose browser is mistaken for a bot.
-func isClick(header http.Header) bool {
-	return header.Get("Sec-Fetch-User") == "?1" && header.Get("Sec-Fetch-Site") == "same-origin"
-}
-
 // IsUninvited reports whether a request comes from a prefetching browser, or from a bot that
 // follows links on its own. Such a request must not use up a visit.
 func (c *Counter) IsUninvited(r *http.Request) bool {
-	return r.Method == http.MethodGet &&
-		(IsPrefetch(r.Header) || !isClick(r.Header) && c.agents.of(r.UserAgent(), true).uninvited)
+	return r.Method == http.MethodGet && (IsPrefetch(r.Header) || c.agents.of(r.UserAgent(), true).uninvited)
 }
+
+// IsTool reports whether a request comes from a known command-line program or HTTP library.
+func (c *Counter) IsTool(r *http.Request) bool { return c.agents.of(r.UserAgent(), true).tool }
