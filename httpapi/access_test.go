@@ -56,7 +56,7 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/visits/top":           pb.Role_READ,
 	"GET /v1/visits/links":         pb.Role_READ,
 	"GET /v1/visits/unknown":       pb.Role_READ,
-	"DELETE /v1/visits/unknown":    pb.Role_WRITE,
+	"DELETE /v1/visits/unknown":    pb.Role_EDITOR,
 	"PATCH /v1/links/:key":         pb.Role_WRITE,
 	"DELETE /v1/links/:key":        pb.Role_WRITE,
 
@@ -136,7 +136,7 @@ var leastRoles = map[string]pb.Role{
 	"GET /rest/v3/visits":                          pb.Role_READ,
 	"GET /rest/v3/visits/non-orphan":               pb.Role_READ,
 	"GET /rest/v3/visits/orphan":                   pb.Role_READ,
-	"DELETE /rest/v3/visits/orphan":                pb.Role_WRITE,
+	"DELETE /rest/v3/visits/orphan":                pb.Role_EDITOR,
 	"GET /rest/v3/domains":                         pb.Role_READ,
 	"GET /rest/v3/domains/:domain/visits":          pb.Role_READ,
 	"PATCH /rest/v3/domains/redirects":             pb.Role_ADMIN,

@@ -98,3 +98,22 @@ func TestAFileWithSpendableCodesIsPrivate(t *testing.T) {
 		}
 	}
 }
+
+func TestAnExportWithPasswordHashesIsPrivate(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	modeAfter := func(line string) fs.FileMode {
+		file := check.Must(os.Create(filepath.Join(t.TempDir(), "out")))
+		defer file.Close()
+		check.NoError(t, file.Chmod(0o644))
+
+		check.Equal(t, kgs.RunIO(t.Context(), strings.Fields(line), strings.NewReader(""), file, t.Output()), cli.ExitOK)
+		return check.Must(file.Stat()).Mode()
+	}
+
+	wantRun(t, cli.ExitOK, "links create https://a.example/")
+	check.Equal(t, modeAfter("links export"), 0o644)
+
+	kgs.Run(t, "open sesame", "links", "create", "https://b.example/", "--password-file", "-").Want(t, cli.ExitOK)
+	check.Equal(t, modeAfter("links export"), 0o600)
+	check.Equal(t, modeAfter("links export --spreadsheet"), 0o600)
+}
