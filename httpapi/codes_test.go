@@ -127,7 +127,7 @@ func TestLifeOfACode(t *testing.T) {
 		s.send("POST /v1/links", `{"url":"https://a.example/","keyspace":"gifts","key":"`+code+`"}`).wantProblem(409, "keyspace_redeemable")
 		s.send("POST /v1/keys/return", `{"receipt":"`+taken.Receipt+`","keys":["`+code+`"]}`).wantProblem(409, "not_returnable")
 		s.send("POST /v1/keys", `{"label":"spring"}`).wantProblem(409, "not_redeemable")
-		s.send("POST /v1/keys", `{"keyspace":"gifts","expires_at":"1999-01-01"}`).wantProblem(400, "invalid_times")
+		s.send("POST /v1/keys", `{"keyspace":"gifts","expires_at":"1999-01-01T00:00:00Z"}`).wantProblem(400, "invalid_times")
 	})
 }
 

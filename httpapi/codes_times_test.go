@@ -18,7 +18,7 @@ func TestATakeReportsItsExpiry(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.send("POST /v1/keys", body, s.admin, "Idempotency-Key: k").wantBody(first.Body.String())
 
-		text := s.send("POST /v1/keys", `{"keyspace":"gifts","expires_at":"2099-01-31"}`, s.admin, "Accept: text/plain")
+		text := s.send("POST /v1/keys", `{"keyspace":"gifts","expires_at":"2099-01-31T00:00:00Z"}`, s.admin, "Accept: text/plain")
 		if got, want := text.Header().Get("X-Kgs-Expires-At"), "2099-01-31T00:00:00.000Z"; got != want {
 			t.Errorf("X-Kgs-Expires-At is %q, want %q", got, want)
 		}
@@ -101,14 +101,17 @@ func TestATakeStartsWhileNobodyWrites(t *testing.T) {
 func TestAnAdminPausesATake(t *testing.T) {
 	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
-		taken := s.take(`,"expires_at":"2099-01-31"`)
+		taken := s.take(`,"expires_at":"2099-01-31T00:00:00Z"`)
 		patch := "PATCH /v1/keyspaces/gifts/takes/" + taken.Take
 		s.send(patch, `{"not_before":null}`).wantProblem(400, "invalid_request")
 		s.send(patch, `{"not_before":"2099-01-31"}`).wantProblem(400, "invalid_times")
 
 		const start = `"not_before":"2098-01-01T00:00:00.000Z"`
+		for request, body := range map[string]string{patch: `{"expires_at":"2099-01-31"}`, "POST /v1/keys": `{"keyspace":"gifts","expires_at":"2099-01-31"}`} {
+			s.send(request, body).wantProblem(400, "invalid_request", "2099-02-01T00:00:00Z to include", "2099-01-31T00:00:00Z to exclude")
+		}
 		s.send(patch, `{"not_before":"2098-01-01"}`).wantText(start + `,"expires_at":"2099-01-31`)
-		s.send(patch, `{"expires_at":"2100-01-31"}`).wantText(start + `,"expires_at":"2100-01-31`)
+		s.send(patch, `{"expires_at":"2100-01-31T00:00:00Z"}`).wantText(start + `,"expires_at":"2100-01-31`)
 		s.about("redeem", taken.Keys[0], order).wantProblem(409, "code_not_yet")
 
 		s.send(patch, `{"not_before":""}`).wantText(`"codes":1,"expires_at":"2100-01-31`)

@@ -36,11 +36,11 @@ func TestCodes(t *testing.T) {
 	wantRun(t, ok, "keyspace create pins --alphabet digits --length 9 --redeemable", "restricted to admins")
 	wantRun(t, ok, "keys take -n 2 --keyspace pins", "warning: these codes can be guessed")
 	codes := strings.Fields(wantRun(t, ok, "keys take -n 3 --label =spring --uses 2 --ttl 30d"+in))
-	other := strings.Fields(wantRun(t, ok, "keys take --expires-at 2999-01-31"+in, "2999-01-31 00:00:00 UTC"))[0]
+	other := strings.Fields(wantRun(t, ok, "keys take --expires-at 2999-01-15T00:00Z"+in, "expire at 2999-01-1"))[0]
 	code := codes[0] + in
 
 	wantRun(t, ok, "codes verify "+code, "state valid", "label =spring", "expires 2", "uses left 2 of 2")
-	wantRun(t, ok, "codes verify --json "+other+in, `"expires_at":"2999-01-31T00:00:00Z"`, `"uses":1`, `"redemptions":[]`)
+	wantRun(t, ok, "codes verify --json "+other+in, `"expires_at":"2999-01-15T00:00:00Z"`, `"uses":1`, `"redemptions":[]`)
 	wantRun(t, refused, "codes verify x"+in, "state mistyped")
 	wantRun(t, ok, "codes redeem --reference @1 "+code, "uses left 1")
 	wantRun(t, ok, "codes redeem --reference @1 "+code, "uses left 1")
@@ -84,14 +84,14 @@ func TestCodes(t *testing.T) {
 	wantRun(t, ok, "token create --role keys"+in, "keyspace gifts")
 	wantRun(t, ok, "token list", "EXPIRES KEYSPACE", "never gifts")
 	for line, advice := range map[string]string{
-		"codes verify x":                             "set --keyspace",
-		"codes redeem " + code:                       "set --reference",
-		"codes revoke" + in:                          "either a CODE or --take",
-		"codes revoke --take 1 " + code:              "either a CODE or --take",
-		"codes redemptions --to xml" + in:            "want csv or jsonl",
-		"keys take --uses 0":                         "want 1 or more",
-		"keys take --ttl 0s":                         "want more than 0",
-		"keys take --ttl 1h --expires-at 2999-01-31": "either --ttl or --expires-at",
+		"codes verify x":                                    "set --keyspace",
+		"codes redeem " + code:                              "set --reference",
+		"codes revoke" + in:                                 "either a CODE or --take",
+		"codes revoke --take 1 " + code:                     "either a CODE or --take",
+		"codes redemptions --to xml" + in:                   "want csv or jsonl",
+		"keys take --uses 0":                                "want 1 or more",
+		"keys take --ttl 0s":                                "want more than 0",
+		"keys take --ttl 1h --expires-at 2999-01-31T00:00Z": "either --ttl or --expires-at",
 	} {
 		wantRun(t, cli.ExitLocal, line, advice)
 	}

@@ -34,7 +34,7 @@ are redeemed or revoked. 'kgs codes takes' shows the ids.`,
 	cmd.Flags().StringVar(&batch, "take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
 	cmd.Flags().String("not-before", "", "`TIME` at which the codes become valid, or now")
 	cmd.Flags().DurationVar(&changes.TTL, "ttl", 0, "how long the codes are valid from now on, such as 24h or 90d")
-	cmd.Flags().String("expires-at", "", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z, or never")
+	cmd.Flags().String("expires-at", "", "`TIME` at which the codes expire, such as 2027-01-31T12:00:00Z, or never")
 	once.register(cmd)
 
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -63,7 +63,6 @@ are redeemed or revoked. 'kgs codes takes' shows the ids.`,
 			return once.explain(err)
 		}
 
-		noteMidnight(s)
 		return s.Out.Print(updated, func(t *display.Table) {
 			t.Row("take", updated.Take)
 			t.Row("codes", updated.Codes)

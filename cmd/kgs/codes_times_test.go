@@ -28,14 +28,14 @@ func TestExpiryOfABatch(t *testing.T) {
 	update := "codes update --take " + taken.Take + in
 	verify := "codes verify --json " + taken.Keys[0] + in
 	wantRun(t, ok, update+" --ttl 180d", "codes 2", "in 180 days")
-	wantRun(t, ok, update+" --expires-at 2999-01-31", "expires 2999-01-3", "the start of that day")
+	wantRun(t, ok, update+" --expires-at 2999-01-31T00:00Z", "expires 2999-01-3")
 	wantRun(t, ok, verify, `"expires_at":"2999-01-31T00:00:00Z"`)
 	wantRun(t, ok, update+" --expires-at never", "expires never")
 	if state := wantRun(t, ok, verify); strings.Contains(state, "expires_at") {
 		t.Errorf("got %s, want no expiry", state)
 	}
 
-	wantRun(t, cli.ExitServer, update+" --expires-at 2001-01-01", "has passed", "revoke the batch")
+	wantRun(t, cli.ExitServer, update+" --expires-at 2001-01-01T00:00Z", "has passed", "revoke the batch")
 	wantRun(t, cli.ExitServer, "codes update --take 1 --ttl 1h"+in, "take_not_found", "kgs codes takes")
 	for line, advice := range map[string]string{
 		"codes update --ttl 1h" + in:            "set --take",
@@ -67,7 +67,7 @@ func TestStartOfABatch(t *testing.T) {
 	update := "codes update --take " + taken.Take + in
 	wantRun(t, cli.ExitLocal, update+" --not-before never", "or now")
 	wantRun(t, cli.ExitServer, update+" --ttl 1h", "not after the start")
-	wantRun(t, ok, update+" --not-before 2997-01-15 --expires-at 2999-01-15", "not before 2997-01-1", "expires 2999-01-1")
+	wantRun(t, ok, update+" --not-before 2997-01-15 --expires-at 2999-01-15T00:00Z", "not before 2997-01-1", "expires 2999-01-1")
 	wantRun(t, ok, update+" --not-before now", "codes 1 expires 2999-01-1")
 	wantRun(t, ok, redeem)
 }

@@ -76,9 +76,8 @@ func TestDaysAndDates(t *testing.T) {
 	}})
 	for line, want := range map[string]string{
 		"links create https://a.example/ --ttl 90d":               "2160h",
-		"links create https://a.example/ --expires-at 2027-01-31": day,
+		"links create https://a.example/ --not-before 2027-01-31": day,
 		"links update a --not-before 2027-01-31":                  day,
-		"links bulk-update --all --yes --expires-at 2027-01-31":   day,
 		"links delete --dry-run --created-before 2027-01-31":      day,
 		"links list --json --created-since 2027-01-31":            day,
 		"visits show --tz UTC --since 2027-01-31":                 day,

@@ -180,13 +180,6 @@ func TestP15_TheUndoOfAnImportSparesOtherLinks(t *testing.T) {
 	check.Equal(t, links("", "export", cli.ExitOK, ""), published)
 }
 
-func TestCommandsPrintTheMomentOfADate(t *testing.T) {
-	links := linksAt(t, oneNode(t))
-	for _, command := range []string{"create https://a.example/ --alias sale", "update sale", "bulk-update sale"} {
-		links("", command+" --expires-at 2099-01-31", cli.ExitOK, "2099-01-31 00:00:00 UTC")
-	}
-}
-
 // The key of a row ignores its visits, so the corrected row counts as the same one.
 func TestTheAdviceForACorrectedRowWorks(t *testing.T) {
 	links := linksAt(t, oneNode(t))

@@ -60,22 +60,11 @@ func noteDeletion(ctx context.Context, s *remote.Session, link client.Link) {
 	if link.ExpiresAt.IsZero() || s.Out.JSON {
 		return
 	}
-	noteMidnight(s)
 	ctx, cancel := context.WithTimeout(ctx, noteWait)
 	defer cancel()
 	r, _ := s.Retention(ctx) // without an answer, there is no note
 	if kept, err := timetext.ParseDuration(r.KeepExpired); err == nil {
 		fmt.Fprintf(s.Stderr, "note: %s after it expires, at %s, the link is deleted with its statistics; see 'kgs cluster retention'\n",
 			display.Plural(int(kept/(24*time.Hour)), "day"), display.Time(link.ExpiresAt.Add(kept)))
-	}
-}
-
-// noteMidnight prints the moment of an expiry that was given as a date, because people expect
-// it to include that day.
-func noteMidnight(s *remote.Session) {
-	text := s.Cmd.Flag("expires-at").Value.String()
-	if at, err := timetext.ParseTime(text); err == nil && at.Equal(at.Truncate(24*time.Hour)) && !s.Out.JSON {
-		fmt.Fprintf(s.Stderr, "note: --expires-at means %s UTC, the start of that day; to include the day, give %s\n",
-			at.UTC().Format(time.DateTime), at.UTC().AddDate(0, 0, 1).Format(time.DateOnly))
 	}
 }

@@ -5,6 +5,7 @@ package timetext
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -124,6 +125,17 @@ func ParseTime(text string) (time.Time, error) {
 		return time.Time{}, ErrTime
 	}
 	return at, nil
+}
+
+// CheckExpiry returns an error if the text is a date without a time. People mean the end of that day, and programs
+// its start. The error reads well after the name of a flag or a field.
+func CheckExpiry(text string) error {
+	day, err := time.Parse(time.DateOnly, text)
+	if err != nil {
+		return nil
+	}
+	return fmt.Errorf("a date can mean the start or the end of that day: want %s to include the day, or %s to exclude it; Z means UTC",
+		day.AddDate(0, 0, 1).Format(time.RFC3339), day.Format(time.RFC3339))
 }
 
 // Format is [time.Time.Format], but returns "" for the zero time, which stands for none.

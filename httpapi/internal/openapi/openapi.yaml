@@ -1875,7 +1875,7 @@ paths:
         Likewise, `expired_url` replaces `link_expired` and `link_used_up`, and `paused_url` replaces `link_paused`.
 
         Each visit of a link with `max_visits` is a log entry. Link previews, crawlers and other bots that follow links on their own use
-        up no visit: they get the preview. A browser that prefetches gets `prefetch_refused`.
+        up no visit: they get the preview. If `max_visits` is 1, so does every client that asks for `text/html`, except well-known tools. A browser that prefetches gets `prefetch_refused`.
 
         The first of the link's `rules` that applies decides the target. A link with a password returns `password_required`, as a form for browsers.
       parameters: [LinkKey]
@@ -1884,7 +1884,7 @@ paths:
         stopped, timeout, canceled, outcome_unknown]
       responses:
         '200':
-          description: The preview, for a bot that requests a link with `max_visits`.
+          description: The preview, for a bot that requests a link with `max_visits`, and for a browser if that is 1.
           headers: [Cache-Control, Content-Security-Policy, X-Content-Type-Options, Referrer-Policy]
           content:
             text/html: {schema: {type: string}}
@@ -1942,9 +1942,9 @@ paths:
     post:
       tags: [redirects]
       operationId: unlock
-      summary: Follow a link with a password
+      summary: Follow a link with a password or a visit limit
       description: |
-        Counts as a visit if the password is right. Rules and `forward_query` apply to this request. Each node allows 10 wrong passwords per
+        Counts as a visit if the password is right, or if the link only has `max_visits`. Rules and `forward_query` apply to this request. Each node allows 10 wrong passwords per
         link and address, then one a minute; and 100 per link, then 30 a minute.
       parameters: [LinkKey]
       x-headers: [X-Kgs-Age]
@@ -1956,13 +1956,12 @@ paths:
           application/x-www-form-urlencoded:
             schema:
               type: object
-              required: [password]
               properties:
                 password: {type: string, format: password}
                 referrer: {type: [string, 'null'], description: 'The site that the visitor came from, for the statistics.'}
             example: {password: open sesame}
       responses:
-        '303': {description: 'The redirect to the target, or to the short link if the link has no password.', headers: [Location, Cache-Control]}
+        '303': {description: 'The redirect to the target, or to the short link if the link has neither a password nor `max_visits`.', headers: [Location, Cache-Control]}
     get:
       tags: [redirects]
       operationId: backToLink
@@ -2275,6 +2274,10 @@ components:
       type: string
       description: A time as in RFC 3339, or a date, which means the start of that day in UTC. `""` removes the limit.
       examples: ["2027-01-31T12:00:00Z"]
+    CodeExpiry:
+      type: string
+      description: A time as in RFC 3339. A date without a time is refused, because it can mean the start or the end of that day. `""` means never.
+      examples: ["2027-02-01T00:00:00Z"]
     Duration: {type: string, description: 'A duration such as `24h`, `90s`, `1h30m`, `90d` or `2w`, or as in ISO 8601 without months and years, such as `PT720H`.', examples: [24h]}
     Role: {type: string, enum: [read, keys, write, editor, admin]}
     Cursor: {type: [string, 'null'], description: The `cursor` for the next page. Null on the last page.}
@@ -2318,7 +2321,7 @@ components:
         label: {type: string, maxLength: 128, description: 'Groups batches of voucher codes for counts and lists. At most 128 bytes. This field and the following ones need a redeemable key space.'}
         uses: {type: integer, format: int64, minimum: 1, maximum: 1000000000, description: 'How often each code can be redeemed. By default, once.'}
         not_before: {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, redeeming returns 409 `code_not_yet`.'}
-        expires_at: {$ref: '#/components/schemas/OptionalTime'}
+        expires_at: {$ref: '#/components/schemas/CodeExpiry'}
         ttl: {$ref: '#/components/schemas/Duration', description: 'Instead of `expires_at`. It counts from now, not from `not_before`.'}
     Keys:
       type: object
@@ -2437,7 +2440,7 @@ components:
       additionalProperties: false
       properties:
         not_before: {$ref: '#/components/schemas/OptionalTime'}
-        expires_at: {$ref: '#/components/schemas/OptionalTime'}
+        expires_at: {$ref: '#/components/schemas/CodeExpiry'}
         ttl: {$ref: '#/components/schemas/Duration', description: How long the codes are valid from now on.}
     UpdatedTake:
       type: object

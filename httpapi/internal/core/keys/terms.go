@@ -41,7 +41,7 @@ func (f termFields) parse() (cluster.CodeTerms, error) {
 	if err != nil {
 		return none, err
 	}
-	expiresAt, err := strictjson.ParseTime("expires_at", f.expiresAt)
+	expiresAt, err := strictjson.ParseExpiry(f.expiresAt)
 	if err != nil {
 		return none, err
 	}

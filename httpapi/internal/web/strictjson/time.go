@@ -34,6 +34,14 @@ func ParseTime(name string, text *string) (*int64, error) {
 	return &ms, nil
 }
 
+// ParseExpiry is ParseTime for the member expires_at of voucher codes. It refuses a date without a time.
+func ParseExpiry(text *string) (*int64, error) {
+	if err := timetext.CheckExpiry(Value(text)); err != nil {
+		return nil, problem.Field("expires_at").Invalidf("%v", err)
+	}
+	return ParseTime("expires_at", text)
+}
+
 const maxTTL = 100 * 365 * 24 * time.Hour
 
 // ParseTTL parses the member ttl, the lifetime of a link or a voucher code: 0 if absent.

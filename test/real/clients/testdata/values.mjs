@@ -26,11 +26,11 @@ await assert.rejects(kgs.updateLink(key, { title: "second", if_version: NaN }), 
 await assert.rejects(kgs.take(Infinity), /count/);
 
 const keyspace = "vouchers";
-const taken = await kgs.take(1, { keyspace, expires_at: "2099-01-01", idempotency_key: "values" });
-assert.deepEqual((await kgs.take(1, { keyspace, expiresAt: "2099-01-01", idempotencyKey: "values" })).keys, taken.keys);
+const taken = await kgs.take(1, { keyspace, expires_at: "2099-01-01T00:00:00Z", idempotency_key: "values" });
+assert.deepEqual((await kgs.take(1, { keyspace, expiresAt: "2099-01-01T00:00:00Z", idempotencyKey: "values" })).keys, taken.keys);
 const [code] = taken.keys;
 assert.match((await kgs.verify(code, { keyspace })).expires_at, /^2099/);
-await assert.rejects(kgs.take(1, { keyspace, expires_at: "2099-01-01", expiresAt: "2098-01-01" }), /not both/);
+await assert.rejects(kgs.take(1, { keyspace, expires_at: "2099-01-01T00:00:00Z", expiresAt: "2098-01-01" }), /not both/);
 
 for (const order of [1001, 2n ** 64n]) {
   assert.equal((await kgs.redeem(code, order, { keyspace })).reference, String(order));
@@ -55,7 +55,7 @@ const calls = {
   takes: [{ keyspace }], labels: [{ keyspace }], redemptions: [{ keyspace }],
   createLink: [{ url }], createLinks: [[{ url }]], getLink: [key], updateLink: [key, {}], deleteLink: [key], links: [{}],
 };
-for (const [options, refusal] of [[{ expires: "2099-01-01" }, /unknown option "expires"/], [keyspace, /want an object/]]) {
+for (const [options, refusal] of [[{ expires: "2099-01-01T00:00:00Z" }, /unknown option "expires"/], [keyspace, /want an object/]]) {
   for (const method of Object.getOwnPropertyNames(Client.prototype).filter((name) => name !== "constructor")) {
     const result = kgs[method](...calls[method], options);
     await assert.rejects(result.next?.() ?? result, refusal, method);

@@ -59,6 +59,8 @@ func Spell(flags *pflag.FlagSet) {
 		switch name, _ := pflag.UnquoteUsage(flag); {
 		case flag.Name == "oidc-roles":
 			how = spelling{read: readRoles}
+		case flag.Name == "expires-at":
+			how = spelling{read: readExpiry}
 		case known:
 		case name == "FILE" || name == "DIR":
 			how = spelling{read: readPath}
@@ -182,6 +184,14 @@ func readTime(text string) (string, error) {
 		return at.Format(time.RFC3339Nano), nil
 	}
 	return text, nil
+}
+
+// readExpiry is readTime, but refuses a date without a time.
+func readExpiry(text string) (string, error) {
+	if err := timetext.CheckExpiry(text); err != nil {
+		return "", err
+	}
+	return readTime(text)
 }
 
 var variable = regexp.MustCompile(`(^|/)\$`)
