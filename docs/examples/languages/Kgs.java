@@ -42,11 +42,11 @@ public final class Kgs {
   private final HttpClient http;
   private volatile int current; // the node that answered last
 
-  /** Takes URLs such as "https://10.0.0.1:8080". The CA's file is null for a public CA. */
+  /** Takes URLs such as "https://10.0.0.1:8080". The token and the CA's file may be null. */
   public Kgs(List<String> nodes, String token, Path ca, Duration timeout)
       throws IOException, GeneralSecurityException {
     this.nodes = List.copyOf(nodes);
-    this.token = token.strip();
+    this.token = token == null ? "" : token.strip();
     this.timeout = timeout;
     // With HTTP/2, Java fails the running calls when a node restarts, and all beyond 250 at once.
     http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)

@@ -16,19 +16,26 @@ final class KgsFailure extends RuntimeException
 
 final class Kgs
 {
-    private int $current = 0; // the node that answered last
+    private int $current; // the node that answered last
 
     /**
      * @param list<string> $nodes URLs such as "https://10.0.0.1:8080"
+     * @param ?string $token null if the cluster requires none
      * @param ?string $ca the file of a private CA
      * @param float $timeout the seconds after which a call starts no further attempt
      */
     public function __construct(
         private array $nodes,
-        private string $token,
+        private ?string $token,
         private ?string $ca = null,
         private float $timeout = 15
     ) {
+        if ($nodes === [] || preg_grep('#^https?://#i', $nodes, PREG_GREP_INVERT)) {
+            throw new InvalidArgumentException('want the URLs of nodes, with http:// or https://');
+        }
+
+        // Each web request makes a new object. With a fixed start, all would wait for one frozen node.
+        $this->current = random_int(0, count($nodes) - 1);
     }
 
     /** @return list<string> new keys, or voucher codes if the key space is redeemable */
@@ -98,7 +105,7 @@ final class Kgs
             'http' => [
                 'method' => 'POST',
                 'header' => [
-                    'Authorization: Bearer ' . trim($this->token),
+                    'Authorization: Bearer ' . trim($this->token ?? ''),
                     'Content-Type: application/json',
                     "Idempotency-Key: $key",
                     'X-Kgs-Timeout: 2s',

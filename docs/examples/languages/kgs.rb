@@ -34,13 +34,17 @@ class Kgs
     IOError, SystemCallError, SocketError, Timeout::Error, OpenSSL::SSL::SSLError, Net::HTTPBadResponse, Zlib::Error
   ].freeze
 
-  private_constant :Attempt, :NETWORK_ERRORS
+  NODE_URL = %r{\Ahttps?://}i
+
+  private_constant :Attempt, :NETWORK_ERRORS, :NODE_URL
 
   # nodes are URLs such as "https://10.0.0.1:8080", and ca_file is the file of a private CA. After timeout
-  # seconds, a call starts no further attempt.
+  # seconds, a call starts no further attempt. token is nil if the cluster requires none.
   def initialize(nodes, token:, ca_file: nil, timeout: 15)
+    raise ArgumentError, 'want the URLs of nodes, with http:// or https://' if nodes.empty? || !nodes.all?(NODE_URL)
+
     @nodes = nodes
-    @token = token.strip
+    @token = token.to_s.strip
     @connection = { ca_file: ca_file, open_timeout: 2, read_timeout: 3, write_timeout: 3 }
     @timeout = timeout
     @current = 0 # the node that answered last

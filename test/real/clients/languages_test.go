@@ -101,6 +101,47 @@ func TestOtherLanguages(t *testing.T) {
 	disturbEachNode(t, c, faults)
 }
 
+// The manual's programs need only the changes that it names to work with a throwaway cluster.
+func TestOtherLanguagesWithoutATokenOrACA(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, 1)
+	toNull := strings.NewReplacer(
+		`var token = Files.readString(Path.of("shop.token"))`, "String token = null", `Path.of("tls/ca.crt")`, "null",
+		"file_get_contents('shop.token'), 'tls/ca.crt'", "null, null",
+		"File.read('shop.token'), ca_file: 'tls/ca.crt'", "nil, ca_file: nil")
+
+	for _, l := range languages {
+		t.Run(l.name, func(t *testing.T) {
+			need(t, l.probe...)
+			dir := copyOf(t, languageFiles, l.file)
+			run(t, "testdata/languages", "cp", l.driver, dir)
+			write(t, dir, l.main, toNull.Replace(l.program(t, c.URLs())))
+			if l.compile != nil {
+				run(t, dir, l.compile...)
+			}
+			check.Contains(t, run(t, dir, l.runProgram...), c.URLs()[0])
+
+			if l.compile == nil { // Java's URI refuses such an address by itself
+				write(t, dir, l.main, toNull.Replace(l.program(t, []string{"localhost:1"})))
+				program := exec.Command(l.runProgram[0], l.runProgram[1:]...)
+				program.Dir = dir
+				out, _ := program.CombinedOutput()
+				check.Contains(t, string(out), "with http:// or https://")
+			}
+		})
+	}
+}
+
+// PHP keeps nothing between web requests, so a fixed first node would delay every page while it is frozen.
+func TestPHPStartsAtAnyNode(t *testing.T) {
+	t.Parallel()
+	need(t, "php", "-v")
+	const program = `require 'Kgs.php';
+		$starts = array_map(fn () => (fn () => $this->current)->call(new Kgs(['http://a', 'http://b', 'http://c'], null)), range(1, 200));
+		echo count(array_unique($starts));`
+	check.Equal(t, run(t, languageFiles, "php", "-r", program), "3")
+}
+
 // disturbEachNode kills, freezes and restarts one node after another. A caller stays with a node until that node
 // fails, so each caller meets each kind of fault.
 func disturbEachNode(t *testing.T, c *proc.Cluster, o *outage) {
@@ -140,6 +181,15 @@ func (l language) install(t *testing.T, c *proc.Cluster, token string) (dir stri
 	unrelated := check.Must(os.ReadFile(filepath.Join(dir, "tls/ca.crt")))
 	write(t, dir, "tls/ca.crt", string(unrelated)+string(check.Must(os.ReadFile(c.CA()))))
 
+	write(t, dir, l.main, l.program(t, c.URLs()))
+	if l.compile != nil {
+		run(t, dir, l.compile...)
+	}
+	return dir
+}
+
+// program returns the manual's program, with other nodes.
+func (l language) program(t *testing.T, nodes []string) string {
 	_, program, _ := strings.Cut(string(check.Must(os.ReadFile("../../../docs/other-languages.md"))), "```"+l.name+"\n")
 	program, _, _ = strings.Cut(program, "```")
 	const addresses = `https://10.0.0.1:8080", "https://10.0.0.2:8080", "https://10.0.0.3:8080`
@@ -147,12 +197,7 @@ func (l language) install(t *testing.T, c *proc.Cluster, token string) (dir stri
 		t.Fatalf("the manual has no %s program with the addresses %s", l.name, addresses)
 	}
 	program = strings.Replace(program, "15)", "150)", 1) // for a busy machine
-	write(t, dir, l.main, strings.Replace(program, addresses, strings.Join(c.URLs(), `", "`), 1))
-
-	if l.compile != nil {
-		run(t, dir, l.compile...)
-	}
-	return dir
+	return strings.Replace(program, addresses, strings.Join(nodes, `", "`), 1)
 }
 
 // shopper makes calls through the driver of a language, and remembers what the answers have promised.
