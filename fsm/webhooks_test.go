@@ -46,11 +46,12 @@ func (d *driver) backlog(id string) []*pb.WebhookEvent {
 	return check.Must(d.m.WebhookEvents(d.hook(id), MaxWebhookBacklog, math.MaxInt))
 }
 
+// wantBacklog compares only the last digits of the sequence numbers, which start at a time.
 func (d *driver) wantBacklog(id, want string) {
 	d.t.Helper()
 	var got []string
 	for _, e := range d.backlog(id) {
-		got = append(got, strings.TrimSpace(fmt.Sprint(e.Sequence, " ", e.Type, " ", e.Key)))
+		got = append(got, strings.TrimSpace(fmt.Sprint(e.Sequence%1000, " ", e.Type, " ", e.Key)))
 	}
 	check.Equal(d.t, strings.Join(got, ", "), want)
 }
@@ -136,8 +137,10 @@ func TestWebhooksInRestoresAndRecoveries(t *testing.T) {
 	d.apply(alias("c"), cmd(&pb.RecordDelivery{Id: "w", Head: 1}))
 	d.ok(complete)
 	check.Equal(t, d.hook("w").Pause, pb.Webhook_RUNNING)
+	d.now += minute
 	d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}))
-	d.wantBacklog("w", "2 LINK_CREATED b, 3 RESTORED, 4 LINK_CREATED c, 5 RESTORED, 60000000000001 RECOVERED")
+	d.wantBacklog("w", "2 LINK_CREATED b, 3 RESTORED, 4 LINK_CREATED c, 5 RESTORED, 1 RECOVERED")
+	check.Equal(t, d.hook("w").Sequence, uint64(d.now)*1000+1)
 	check.Equal(t, d.hook("w").Pause, pb.Webhook_BY_RECOVERY)
 
 	staging := elsewhere(t)
@@ -155,13 +158,28 @@ func TestWebhookSequenceExceedsLostHistories(t *testing.T) {
 		lost, survivor := newDriver(t), newDriver(t)
 		lost.ok(addWebhook("w", allEvents))
 		survivor.ok(addWebhook("w", allEvents))
+		lost.now += minute
 		lost.ok(recovery)
 		lost.apply(alias("a"), alias("b"))
-		survivor.now += minute
+		survivor.now += 2 * minute
 		goOn(survivor, lost.backup())
 		if notice, seen := survivor.backlog("w")[0], lost.hook("w").Sequence; notice.Sequence <= seen {
 			t.Errorf("%s: %v after sequence %d", name, notice, seen)
 		}
+	}
+}
+
+// After the loss of all nodes, the admin creates the webhook again, for the same receiver.
+func TestWebhookSequenceExceedsThatOfALostCluster(t *testing.T) {
+	lost, next := newDriver(t), newDriver(t)
+	lost.ok(addWebhook("old", allEvents))
+	lost.apply(alias("a"), alias("b"))
+
+	next.now = lost.now + minute
+	next.ok(addWebhook("new", allEvents))
+	next.apply(alias("c"))
+	if first, seen := next.backlog("new")[0], lost.hook("old").Sequence; first.Sequence <= seen {
+		t.Errorf("%v after sequence %d", first, seen)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -65,6 +66,9 @@ func (c *hookedCluster) startSender(id string) {
 	}
 }
 
+// startOfSequence matches a sequence number in the id of a request. Its group is the count since the webhook's creation.
+var startOfSequence = regexp.MustCompile(`_\d{12}0*(\d+)`)
+
 func (c *hookedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	c.mu.Lock()
@@ -76,7 +80,7 @@ func (c *hookedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Header.Get("Authorization") != c.token:
 		status = http.StatusUnauthorized
 	default:
-		c.received[r.URL.Path] = append(c.received[r.URL.Path], r.Header.Get("Webhook-Id")+" "+string(body))
+		c.received[r.URL.Path] = append(c.received[r.URL.Path], startOfSequence.ReplaceAllString(r.Header.Get("Webhook-Id"), "_$1")+" "+string(body))
 	}
 	c.mu.Unlock()
 	if status == 0 {
@@ -227,7 +231,7 @@ func TestWebhookWithASmallReceiver(t *testing.T) {
 		c.wantState(id, "failing", 6)
 		limit(1000)
 		if w := c.wantState(id, "active", 0); w.Dropped != 1 ||
-			!strings.Contains(w.LastError, "413 Request Entity Too Large to event 5 alone") {
+			!regexp.MustCompile(`413 Request Entity Too Large to event \d+005 alone`).MatchString(w.LastError) {
 			t.Errorf("got %+v, want event 5 dropped after a 413", w)
 		}
 		c.wantRequests("/", "/one", "/two", "/three", "/four", `"dropped":1,"from"`, "/six")

@@ -92,11 +92,18 @@ func (r *Receiver) receive(body []byte) (status int, delay time.Duration) {
 func (r *Receiver) process(e event) {
 	seen := r.events[e.Webhook]
 	n := uint64(len(seen))
-	switch {
-	case e.Sequence == 0 || e.Sequence > n+1:
-		r.cluster.Violate("webhooks", "%+v follows event %d", e, n)
-	case e.Sequence <= n:
-		if first := seen[e.Sequence-1]; fmt.Sprint(first) != fmt.Sprint(e) {
+
+	// A webhook counts on from a whole millisecond, in microseconds.
+	start := e.Sequence - e.Sequence%1000
+	if n > 0 {
+		start = seen[0].Sequence - 1
+	}
+
+	switch number := e.Sequence - start; {
+	case e.Sequence <= start || number > n+1:
+		r.cluster.Violate("webhooks", "%+v follows event %d", e, start+n)
+	case number <= n:
+		if first := seen[number-1]; fmt.Sprint(first) != fmt.Sprint(e) {
 			r.cluster.Violate("webhooks", "%+v was %+v before", e, first)
 		}
 	default:

@@ -29,7 +29,7 @@ func TestFullQueue(t *testing.T) {
 		log.Check(err)
 		var got []string
 		for _, e := range events {
-			got = append(got, strings.TrimSpace(fmt.Sprint(e.Sequence, " ", e.Type, " ", e.Key)))
+			got = append(got, strings.TrimSpace(fmt.Sprint(e.Sequence%1000, " ", e.Type, " ", e.Key)))
 		}
 		if got := strings.Join(got, ", "); got != want {
 			t.Fatalf("got %s, want %s", got, want)

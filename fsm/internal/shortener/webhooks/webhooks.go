@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
@@ -179,6 +180,9 @@ func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 	}
 
 	h = &webhook{Webhook: &pb.Webhook{Id: op.Id, CreatedAt: clock, Interval: time.Minute.Milliseconds(), BatchSize: 1}}
+	if t.tx.Uses(cmdset.TimedSequences) {
+		t.skipLost(h) // it may replace a webhook whose numbers the receiver has seen
+	}
 	t.all = slices.Insert(t.all, at, h)
 	return h, nil
 }
