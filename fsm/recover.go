@@ -62,6 +62,15 @@ func (m *Machine) continueAfterLoss(op *pb.RecoverCluster) *pb.Restored {
 	return &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op), Disaster: op.Disaster}
 }
 
+// confirmKeyspaces ends the steps after lost writes that kgs cannot check. The result's Count is 1 if any were left.
+func (m *Machine) confirmKeyspaces() *pb.Result {
+	result := m.keys.Confirm()
+	if m.codes.Confirm() {
+		result.Count = 1
+	}
+	return result
+}
+
 // Disaster returns what the unconfirmed disasters have lost, or nil if there is none. The caller must not modify it.
 func (m *Machine) Disaster() *pb.Disaster { return m.published.Load().disaster }
 

@@ -65,4 +65,12 @@ func TestResumeAfterALongDowntime(t *testing.T) {
 	check.NoError(t, json.Unmarshal([]byte(run("keyspace stats orders --json").Want(t, cli.ExitOK).Stdout), &orders))
 	check.Contains(t, declared.Stdout, fmt.Sprintf("burned, %d left", orders.Left))
 	run("keys take --keyspace orders").Want(t, cli.ExitServer, "kgs keys exclude")
+
+	// An early confirmation cannot cover the step that follows the acceptance.
+	run("keyspace update orders --retired").Want(t, cli.ExitOK)
+	run("keyspace confirm --yes").Want(t, cli.ExitOK, "Steps that are left")
+	run("keyspace update gifts --accept-lost-redemptions").Want(t, cli.ExitOK)
+	run("status --check").Want(t, cli.ExitServer, "kgs codes redeem --from-file", "kgs keyspace confirm")
+	run("keyspace confirm --yes").Want(t, cli.ExitOK, "Declared done", "redeem them again")
+	run("status --check").Want(t, cli.ExitOK)
 }

@@ -75,7 +75,7 @@ func readConfirmation(ctx context.Context, s *remote.Session) (c confirmation, e
 	now, err := s.ClusterStatus(ctx)
 	for _, step := range now.Steps {
 		switch {
-		case step.Name == checklist.Confirm:
+		case step.Name == checklist.Confirm && step.UntilConfirmed:
 		case step.UntilConfirmed:
 			step.Command = ""
 			c.Done = append(c.Done, step)

@@ -587,8 +587,11 @@ type CodeSpace struct {
 	// admin has accepted the loss.
 	UnconfirmedAfter  uint64 `protobuf:"varint,4,opt,name=unconfirmed_after,json=unconfirmedAfter,proto3" json:"unconfirmed_after,omitempty"`
 	UnconfirmedBefore uint64 `protobuf:"varint,5,opt,name=unconfirmed_before,json=unconfirmedBefore,proto3" json:"unconfirmed_before,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// An admin has accepted lost redemptions, and has yet to confirm that the orders were redeemed again. From command
+	// set 22 on.
+	RedeemAgain   bool `protobuf:"varint,6,opt,name=redeem_again,json=redeemAgain,proto3" json:"redeem_again,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CodeSpace) Reset() {
@@ -654,6 +657,13 @@ func (x *CodeSpace) GetUnconfirmedBefore() uint64 {
 		return x.UnconfirmedBefore
 	}
 	return 0
+}
+
+func (x *CodeSpace) GetRedeemAgain() bool {
+	if x != nil {
+		return x.RedeemAgain
+	}
+	return false
 }
 
 // Take is a row of codes. It describes a batch: the codes that one TakeCodes issued.
@@ -1164,13 +1174,14 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\x06issued\x18\x01 \x01(\x04R\x06issued\x12\x1a\n" +
 	"\bredeemed\x18\x02 \x01(\x04R\bredeemed\x12 \n" +
 	"\vredemptions\x18\x03 \x01(\x04R\vredemptions\x12\x18\n" +
-	"\arevoked\x18\x04 \x01(\x04R\arevoked\"\xdf\x01\n" +
+	"\arevoked\x18\x04 \x01(\x04R\arevoked\"\x82\x02\n" +
 	"\tCodeSpace\x12.\n" +
 	"\x06counts\x18\x01 \x01(\v2\x16.kgs.fsm.v1.CodeCountsR\x06counts\x12\x1b\n" +
 	"\tlast_take\x18\x02 \x01(\x04R\blastTake\x12)\n" +
 	"\x10redemptions_lost\x18\x03 \x01(\bR\x0fredemptionsLost\x12+\n" +
 	"\x11unconfirmed_after\x18\x04 \x01(\x04R\x10unconfirmedAfter\x12-\n" +
-	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\"\xe5\x02\n" +
+	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\x12!\n" +
+	"\fredeem_again\x18\x06 \x01(\bR\vredeemAgain\"\xe5\x02\n" +
 	"\x04Take\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +

@@ -52,19 +52,33 @@ type Keyspace struct {
 	HasLinks, HasCodes bool
 
 	IsSuspended, RedemptionsLost bool
+	RedeemAgain                  bool // lost redemptions were accepted since the last confirmation
 }
+
+// awaitsOrders reports whether lost redemptions have yet to be repeated. That is possible only once they are accepted,
+// so an earlier confirmation does not cover it.
+func (k Keyspace) awaitsOrders() bool { return k.RedemptionsLost || k.RedeemAgain }
 
 // Steps returns the steps that are left, in their order.
 func Steps(f Facts) []client.Step {
 	steps := f.steps()
 
-	f.Disaster = nil
-	afterConfirm := f.steps()
+	afterConfirm := f.confirmed().steps()
 	for i, step := range steps {
 		isSame := func(s client.Step) bool { return s.Name == step.Name && s.Keyspace == step.Keyspace }
 		steps[i].UntilConfirmed = !slices.ContainsFunc(afterConfirm, isSame)
 	}
 	return steps
+}
+
+// confirmed returns the facts after 'kgs keyspace confirm'.
+func (f Facts) confirmed() Facts {
+	f.Disaster = nil
+	f.Keyspaces = slices.Clone(f.Keyspaces)
+	for i := range f.Keyspaces {
+		f.Keyspaces[i].RedeemAgain = false
+	}
+	return f
 }
 
 type list []client.Step
@@ -85,6 +99,9 @@ func (f Facts) steps() (l list) {
 	l.addVouchers(f)
 	if f.Disaster != nil {
 		l.addEnd(f)
+	}
+	if f.Disaster != nil || slices.ContainsFunc(f.Keyspaces, Keyspace.awaitsOrders) {
+		l.addConfirm(f)
 	}
 	return l
 }
@@ -112,12 +129,13 @@ func (l *list) addKeys(f Facts) {
 	}
 
 	switch {
-	case len(suspended) > 0, f.Disaster != nil && len(f.Keyspaces) > 1:
+	case f.Disaster == nil: // the confirmation has declared these steps done
+	case len(suspended) > 0, len(f.Keyspaces) > 1:
 		l.add("create_keyspaces", "", "If this list lacks a key space, stop its programs, pools included, and create it with its original settings. "+
 			"If kgs refuses it as an overlap, see 'kgs help keyspace confirm'. After a creation, go on with the new steps in 'kgs status'.", "kgs keyspace list --all")
 		l.add("repeat_changes", "", "Before clients take keys, repeat the lost changes, above all exclusions, deletions and revocations. "+
 			"Leave out --resume, because an old file lacks the newer keys.", "")
-	case f.Disaster != nil: // a plain shortener
+	default: // a plain shortener
 		l.add("repeat_changes", "", "Before clients start, repeat lost changes, above all key spaces, exclusions, deletions and revocations.", "")
 	}
 
@@ -151,7 +169,7 @@ func (l *list) addVouchers(f Facts) {
 			l.add("allow_redemptions", k.Name, "Only now, let "+k.Name+" redeem again. Spent codes may work until the next step is done.",
 				shelltext.KeyspaceCommand("update", k.Name, "--accept-lost-redemptions"))
 		}
-		if k.RedemptionsLost || k.HasCodes && f.Disaster != nil {
+		if k.awaitsOrders() || k.HasCodes && f.Disaster != nil {
 			l.add("redeem_again", k.Name, "Before the shop starts, write CODE,ORDER to FILE for each successful order of "+k.Name+" that was not refunded, "+
 				"and redeem them again. Resume paused batches for this step.", "kgs codes redeem --from-file FILE "+flag)
 		}
@@ -170,7 +188,9 @@ func (l *list) addEnd(f Facts) {
 		l.add("resume_webhook", "", "Resume the webhook "+id+".", shelltext.Join("kgs", "webhooks", "resume", id))
 	}
 	l.add("back_up", "", "Take a backup.", "kgs snapshot save FILE")
+}
 
+func (l *list) addConfirm(f Facts) {
 	confirm := "Confirm these steps."
 	if slices.ContainsFunc(f.Keyspaces, func(k Keyspace) bool { return k.IsSmall || k.IsSuspended || k.HasCodes }) {
 		confirm += " Only then start the programs again."

@@ -34,7 +34,7 @@ func TestSteps(t *testing.T) {
 		},
 		"shorter keys come first": {
 			Facts{Disaster: open, Keyspaces: []Keyspace{invoices, orders}},
-			"stop_programs create_keyspaces repeat_changes export_keys:orders resume_keyspace:orders " +
+			"stop_programs create_keyspaces* repeat_changes* export_keys:orders resume_keyspace:orders " +
 				"export_keys:invoices resume_keyspace:invoices back_up* confirm*",
 		},
 		"a retired key space": {
@@ -43,8 +43,12 @@ func TestSteps(t *testing.T) {
 		},
 		"confirmed too early": {
 			Facts{Keyspaces: []Keyspace{orders, lostGifts}},
-			"stop_programs stop_shop create_keyspaces repeat_changes export_keys:orders resume_keyspace:orders " +
-				"check_batches:gifts allow_redemptions:gifts redeem_again:gifts",
+			"stop_programs stop_shop export_keys:orders resume_keyspace:orders " +
+				"check_batches:gifts allow_redemptions:gifts redeem_again:gifts confirm",
+		},
+		"allowed after an early confirmation, or after a rejoin": {
+			Facts{Keyspaces: []Keyspace{links, {Name: "gifts", HasCodes: true, RedeemAgain: true}}},
+			"redeem_again:gifts* confirm*",
 		},
 		"redemptions are allowed again": {
 			Facts{Disaster: open, Keyspaces: []Keyspace{links, gifts}},

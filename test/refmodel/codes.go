@@ -26,6 +26,7 @@ const (
 type Codes struct {
 	LastTake    uint64
 	Suspended   bool
+	RedeemAgain bool
 	Takes       map[uint64]*pb.Take // without counts
 	Issued      map[string]uint64   // the batch of each code
 	Revoked     map[string]bool     // one by one

@@ -116,6 +116,7 @@ func (l *loader) codeRow(name string, kind byte, key, value []byte, stored deriv
 	case *pb.CodeSpace:
 		c.LastTake = row.LastTake
 		c.Suspended = row.RedemptionsLost
+		c.RedeemAgain = row.RedeemAgain
 		c.unconfirmed = between{row.UnconfirmedAfter, row.UnconfirmedBefore}
 		stored.addCounts(row.Counts, name)
 	case *pb.CodeCounts:
@@ -204,6 +205,9 @@ func diffCodes(got, want *Model) error {
 		}
 
 		g, w := got.codesOf(s.Row.Name), want.codesOf(s.Row.Name)
+		if g.RedeemAgain != w.RedeemAgain {
+			return fmt.Errorf("%s: redeem again is %t, want %t", s.Row.Name, g.RedeemAgain, w.RedeemAgain)
+		}
 		if g.LastTake != w.LastTake || g.Suspended != w.Suspended {
 			return fmt.Errorf("%s: last take %d, suspended %t, want %d, %t", s.Row.Name, g.LastTake, g.Suspended, w.LastTake, w.Suspended)
 		}

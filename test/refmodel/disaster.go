@@ -66,6 +66,12 @@ func (m *Model) confirmKeyspaces() *pb.Result {
 	if m.State.KeyspacesInDoubt {
 		result.Count = 1
 	}
+	for _, c := range m.Codes {
+		if c.RedeemAgain {
+			result.Count = 1
+		}
+		c.RedeemAgain = false
+	}
 	m.State.KeyspacesInDoubt = false
 	m.State.Disaster = nil
 	return result

@@ -308,6 +308,7 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	}
 	if op.AcceptLostRedemptions && s.Row.Redeemable {
 		c := m.codesOf(s.Row.Name)
+		c.RedeemAgain = c.RedeemAgain || c.Suspended && m.since(22)
 		c.Suspended, c.unconfirmed = false, between{}
 	}
 	if op.RedemptionsLost && s.Row.Redeemable {

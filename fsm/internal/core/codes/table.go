@@ -357,6 +357,17 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	return &pb.Result{Count: batch.Counts.GetIssued(), Replayed: replayed}
 }
 
+// Confirm records that the orders were redeemed again after each [Table.Resume]. It reports whether that was due.
+func (t *Table) Confirm() (wasDue bool) {
+	for _, space := range t.keys.Redeemable() {
+		if t.ledger.space(space).RedeemAgain {
+			t.ledger.spaceToChange(space).RedeemAgain = false
+			wasDue = true
+		}
+	}
+	return wasDue
+}
+
 // SuspendAll makes all voucher key spaces refuse new redemptions until an admin resumes them
 // ([Table.Resume]). It is called when the cluster is recovered from one surviving node. The log entries that
 // were lost with the other nodes may have redeemed codes, and those codes could otherwise be spent twice.
@@ -410,6 +421,7 @@ func (t *Table) Resume(name string) {
 
 	row := t.ledger.spaceToChange(space)
 	row.RedemptionsLost = false
+	row.RedeemAgain = t.tx.Uses(cmdset.RepeatsOfOrders)
 	// Also stop refusing retries of the redemptions that may never have been committed (see SuspendAll).
 	row.UnconfirmedAfter = 0
 	row.UnconfirmedBefore = 0

@@ -34,6 +34,7 @@ func checklistFacts(status cluster.Status, spaces []cluster.KeyspaceStats, hooks
 			HasCodes:        k.Codes != nil,
 			IsSuspended:     k.Suspension != 0,
 			RedemptionsLost: k.Codes.GetRedemptionsLost(),
+			RedeemAgain:     k.Codes.GetRedeemAgain(),
 		})
 	}
 
