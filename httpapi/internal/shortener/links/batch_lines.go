@@ -24,7 +24,29 @@ var (
 	errBlankLine = problem.Invalidf("the line is blank")
 	errLongLine  = problem.BodyTooLarge.Errorf("the line has more than %d bytes", maxLine)
 	errManyLines = problem.BodyTooLarge.Errorf("more than %d lines", maxLines)
+	errOneString = problem.Invalidf("the body is one JSON string: send the lines as they are, one JSON object in each, without encoding them again")
 )
+
+// readBody is readLines, but returns errOneString if the body is a single line in quotes. Some generated clients
+// encode a whole batch in that way, and would take the status 200 for success.
+func readBody(input io.Reader, visit func(line)) error {
+	reader := bufio.NewReaderSize(input, maxLine+2) // the size of readLines, which then adds no buffer
+	first, err := reader.Peek(1)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	isQuoted := string(first) == `"`
+
+	count := 0
+	err = readLines(reader, func(l line) {
+		count++
+		visit(l)
+	})
+	if err == nil && isQuoted && count == 1 {
+		return errOneString
+	}
+	return err
+}
 
 // readLines splits the body of a batch into lines, and calls visit for each line in order. A line ends with \n, with
 // \r\n, or with the end of the input. Blank lines at the end of the input are skipped. Only one line is in memory at a

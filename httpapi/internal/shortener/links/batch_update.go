@@ -79,7 +79,7 @@ func readChangeLines(c echo.Context) (lines []line, err error) {
 	}
 
 	began := time.Now()
-	err = readLines(request.PacedBody(c, body), func(l line) {
+	err = readBody(request.PacedBody(c, body), func(l line) {
 		lines = append(lines, line{bytes.Clone(l.data), l.err})
 	})
 	if err != nil {
