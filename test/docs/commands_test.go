@@ -15,6 +15,9 @@ var (
 	shellBlock = regexp.MustCompile("(?ms)^ *```(sh|bash|zsh|shell|console)\n(.*?)^ *```")
 	prompted   = regexp.MustCompile(`(?m)^ *\$ (?:.*\\\n)*.*`)
 
+	// A shell passes the lines of a here-document on as they are.
+	hereDocument = regexp.MustCompile(`(?ms)<<END$.*?^END$`)
+
 	// The first three alternatives consume the text in which a # begins no comment.
 	quoteOrComment = regexp.MustCompile(`\\.|'[^']*'|"(?:\\.|[^"\\])*"|(?:^|[\s;])(#.*)`)
 )
@@ -49,6 +52,7 @@ func TestShellComments(t *testing.T) {
 		"```console\n$ kgs serve \\\n  --join a # b\n```": "# b",
 		"```console\n$ curl a/metrics\n# HELP up\n```":    "",
 		"```sh\necho ' # ' \" # \" \\# ui/#links\n```":    "",
+		"```sh\ncat <<END\n#a: b\nEND\nmake # c\n```":     "# c",
 		"```python\ntake()  # a key\n```\n# Heading":      "",
 	} {
 		if got := strings.Join(shellComments(page), "\n"); got != want {
@@ -65,6 +69,7 @@ func shellComments(page string) (comments []string) {
 			commands = strings.Join(prompted.FindAllString(commands, -1), "\n")
 		}
 
+		commands = hereDocument.ReplaceAllString(commands, "")
 		for _, found := range quoteOrComment.FindAllStringSubmatch(commands, -1) {
 			if found[1] != "" {
 				comments = append(comments, found[1])
