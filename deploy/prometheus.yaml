@@ -1,6 +1,6 @@
 # Prometheus' configuration for a cluster with TLS and tokens. Put it into /etc/prometheus
 # with prometheus-alerts.yaml, the ca.crt of 'kgs tls init' as kgs-ca.crt, and the token
-# that 'kgs token create --role read --name prometheus' prints as kgs.token.
+# that 'kgs token create --role monitor --name prometheus' prints as kgs.token.
 rule_files: [prometheus-alerts.yaml]
 
 scrape_configs:

@@ -95,15 +95,16 @@ func TestMalformedTokensAreRefused(t *testing.T) {
 	d := newDriver(t)
 	d.ok(createToken("AAAAAAAA", pb.Role_READ, 0))
 	for name, edit := range map[string]func(*pb.CreateToken){
-		"no id":           func(op *pb.CreateToken) { op.Id = "" },
-		"a wrong id":      func(op *pb.CreateToken) { op.Id = "AAAA_AAA" },
-		"a taken id":      func(op *pb.CreateToken) { op.Id = "AAAAAAAA" },
-		"no hash":         func(op *pb.CreateToken) { op.Hash = nil },
-		"no role":         func(op *pb.CreateToken) { op.Role = 0 },
-		"an unknown role": func(op *pb.CreateToken) { op.Role = 6 },
-		"a long name":     func(op *pb.CreateToken) { op.Name = strings.Repeat("n", MaxTokenName+1) },
-		"a negative time": func(op *pb.CreateToken) { op.Ttl = -1 },
-		"a long time":     func(op *pb.CreateToken) { op.Ttl = MaxTokenTTL.Milliseconds() + 1 },
+		"no id":             func(op *pb.CreateToken) { op.Id = "" },
+		"a wrong id":        func(op *pb.CreateToken) { op.Id = "AAAA_AAA" },
+		"a taken id":        func(op *pb.CreateToken) { op.Id = "AAAAAAAA" },
+		"no hash":           func(op *pb.CreateToken) { op.Hash = nil },
+		"no role":           func(op *pb.CreateToken) { op.Role = 0 },
+		"an unknown role":   func(op *pb.CreateToken) { op.Role = 7 },
+		"a limited monitor": func(op *pb.CreateToken) { op.Role, op.Domain = pb.Role_MONITOR, "default" },
+		"a long name":       func(op *pb.CreateToken) { op.Name = strings.Repeat("n", MaxTokenName+1) },
+		"a negative time":   func(op *pb.CreateToken) { op.Ttl = -1 },
+		"a long time":       func(op *pb.CreateToken) { op.Ttl = MaxTokenTTL.Milliseconds() + 1 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := createToken("BBBBBBBB", pb.Role_READ, 0)

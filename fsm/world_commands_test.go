@@ -132,7 +132,7 @@ func (w *world) operation() *pb.Command {
 		}
 		return cmd(op)
 	case 34, 35, 36:
-		return createToken(w.tokenID(), pb.Role(w.draw(6, "role")), pick(w, []int64{0, 0, 1, minute, 60 * minute, -1, math.MaxInt64}, "ttl"))
+		return createToken(w.tokenID(), pb.Role(w.draw(7, "role")), pick(w, []int64{0, 0, 1, minute, 60 * minute, -1, math.MaxInt64}, "ttl"))
 	case 38, 39, 40, 41:
 		return cmd(&pb.VisitLink{PasswordHash: w.passwordHash(), Key: w.key()})
 	case 46, 47:

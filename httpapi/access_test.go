@@ -16,7 +16,7 @@ import (
 )
 
 // rolesInOrder are the roles from the lowest to the highest.
-var rolesInOrder = []pb.Role{pb.Role_NO_ROLE, pb.Role_READ, pb.Role_KEYS, pb.Role_WRITE, pb.Role_EDITOR, pb.Role_ADMIN}
+var rolesInOrder = []pb.Role{pb.Role_NO_ROLE, pb.Role_MONITOR, pb.Role_READ, pb.Role_KEYS, pb.Role_WRITE, pb.Role_EDITOR, pb.Role_ADMIN}
 
 // leastRoles is the role that each route requires.
 var leastRoles = map[string]pb.Role{
@@ -79,7 +79,7 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/keyspaces/:name/unused":  pb.Role_READ,
 	"GET /v1/keyspaces/:name/used":    pb.Role_READ,
 
-	"GET /v1/cluster":                    pb.Role_READ,
+	"GET /v1/cluster":                    pb.Role_MONITOR,
 	"POST /v1/cluster/nodes":             pb.Role_ADMIN,
 	"DELETE /v1/cluster/nodes/:id":       pb.Role_ADMIN,
 	"POST /v1/cluster/init":              pb.Role_ADMIN,
@@ -98,7 +98,7 @@ var leastRoles = map[string]pb.Role{
 
 	"POST /v1/tokens":       pb.Role_ADMIN,
 	"GET /v1/tokens":        pb.Role_ADMIN,
-	"GET /v1/tokens/self":   pb.Role_READ,
+	"GET /v1/tokens/self":   pb.Role_MONITOR,
 	"DELETE /v1/tokens/:id": pb.Role_ADMIN,
 
 	"GET /v1/tokens/source":    pb.Role_NO_ROLE,
@@ -144,7 +144,7 @@ var leastRoles = map[string]pb.Role{
 	"GET /rest/v3/health":                          pb.Role_NO_ROLE,
 	"GET /rest/health":                             pb.Role_NO_ROLE,
 
-	"GET /metrics": pb.Role_READ,
+	"GET /metrics": pb.Role_MONITOR,
 	"GET /livez":   pb.Role_NO_ROLE,
 	"GET /readyz":  pb.Role_NO_ROLE,
 

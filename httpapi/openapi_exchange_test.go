@@ -413,6 +413,9 @@ func (x *exchanger) tryWeakTokens(o operation) {
 		x.sendAs(&pb.CreateToken{Role: pb.Role_KEYS, Keyspace: "picky"}, other).wantProblem(403, "wrong_keyspace")
 	}
 
+	if o.codes()["forbidden"] {
+		x.sendAs(&pb.CreateToken{Role: pb.Role_MONITOR}, o).wantProblem(403, "forbidden")
+	}
 	if o.codes()["forbidden"] && strings.HasPrefix(o.path, "/v1/keys") {
 		o.target = strings.Replace(o.target, "/keyspaces/default", "/keyspaces/vouchers", 1)
 		x.sendAs(&pb.CreateToken{Role: pb.Role_KEYS, Keyspace: "vouchers", Checkout: true}, o).wantProblem(403, "forbidden")

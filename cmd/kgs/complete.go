@@ -17,7 +17,7 @@ import (
 // flagValues are the values of flags with few possible values.
 var flagValues = map[string][]cobra.Completion{
 	"format":     {string(cli.FormatTable), string(cli.FormatJSON)},
-	"role":       {"read\tread", "keys\ttake keys", "write\tcreate links", "admin\teverything"},
+	"role":       {"monitor\tstatus and metrics", "read\tread", "keys\ttake keys", "write\tcreate links", "editor\tchange all links", "admin\teverything"},
 	"redirect":   {"301\tcached", "302\tnot cached", "307\tnot cached, keeps the method", "308\tcached, keeps the method"},
 	"alphabet":   slices.Sorted(maps.Keys(keyspace.Alphabets)),
 	"auth":       {"on", "local", "off"},

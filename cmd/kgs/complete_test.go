@@ -35,7 +35,7 @@ func TestComplete(t *testing.T) {
 		"keys take --keyspace ":         "default\t7 issued, 93 left vouchers\t0 issued, <=50 left " + none,
 		"keys inspect x --keyspace ":    "default\t7 issued, 93 left vouchers\t0 issued, <=50 left " + none,
 		"token revoke ":                 "abc\tread shop def\tadmin " + none,
-		"token create --role ":          "read\tread keys\ttake keys write\tcreate links admin\teverything " + none,
+		"token create --role ":          "monitor\tstatus and metrics read\tread keys\ttake keys write\tcreate links editor\tchange all links admin\teverything " + none,
 		"links list --format ":          "table json " + none,
 		"links create ":                 none,
 		"links create --alias ":         none,

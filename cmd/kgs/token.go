@@ -39,11 +39,12 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 		Short: "Create a token, which is shown only once",
 		Long: `Create a token. It is shown only once. Each role includes the ones above it:
 
-  read    read keys, links, key spaces, the cluster state and metrics
-  keys    take and return keys; verify, redeem and revoke codes
-  write   create links, and change and delete its own
-  editor  change and delete everybody's links, and change their owners
-  admin   everything else, such as members, key spaces, backups and tokens
+  monitor  read the cluster's status and the metrics
+  read     read keys, links and key spaces
+  keys     take and return keys; verify, redeem and revoke codes
+  write    create links, and change and delete its own
+  editor   change and delete everybody's links, and change their owners
+  admin    everything else, such as members, key spaces, backups and tokens
 
 --keyspace limits the token to the named key spaces. With several, each request for keys or
 codes must name one. With the role write, the token still creates links, which get the keys
@@ -61,7 +62,7 @@ token that was revoked or has expired.`,
 		Args: cli.Args(),
 	}
 
-	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write, editor or admin")
+	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: monitor, read, keys, write, editor or admin")
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 12h or 30d (default: no expiry)")
@@ -94,7 +95,7 @@ token that was revoked or has expired.`,
 	}))
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if token.Role == "" {
-			return cli.UsageError(cmd, "set --role: read, keys, write, editor or admin")
+			return cli.UsageError(cmd, "set --role: monitor, read, keys, write, editor or admin")
 		}
 		if cmd.Flags().Changed("ttl") && token.TTL <= 0 {
 			return cli.UsageError(cmd, "--ttl %s: want more than 0", token.TTL)

@@ -1,19 +1,14 @@
 package pb
 
+import "slices"
+
 // Includes reports whether the role may do everything that another may.
 func (x Role) Includes(other Role) bool { return x.rank() >= other.rank() }
 
-func (x Role) rank() int {
-	switch x {
-	case Role_READ, Role_KEYS, Role_WRITE:
-		return int(x)
-	case Role_EDITOR:
-		return 4
-	case Role_ADMIN:
-		return 5
-	}
-	return 0
-}
+// rolesInOrder lists the roles from the lowest to the highest.
+var rolesInOrder = []Role{Role_NO_ROLE, Role_MONITOR, Role_READ, Role_KEYS, Role_WRITE, Role_EDITOR, Role_ADMIN}
+
+func (x Role) rank() int { return max(slices.Index(rolesInOrder, x), 0) }
 
 // CreatedBy returns who created the link, or "" if no token was required.
 func (x *Link) CreatedBy() string {

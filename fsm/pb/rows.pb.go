@@ -82,6 +82,8 @@ type Role int32
 
 const (
 	Role_NO_ROLE Role = 0
+	// From command set 22 on.
+	Role_MONITOR Role = 6
 	Role_READ    Role = 1
 	Role_KEYS    Role = 2
 	Role_WRITE   Role = 3
@@ -93,6 +95,7 @@ const (
 var (
 	Role_name = map[int32]string{
 		0: "NO_ROLE",
+		6: "MONITOR",
 		1: "READ",
 		2: "KEYS",
 		3: "WRITE",
@@ -101,6 +104,7 @@ var (
 	}
 	Role_value = map[string]int32{
 		"NO_ROLE": 0,
+		"MONITOR": 6,
 		"READ":    1,
 		"KEYS":    2,
 		"WRITE":   3,
@@ -3592,9 +3596,10 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05LEASE\x10\x00\x12\t\n" +
 	"\x05ALIAS\x10\x01\x12\v\n" +
 	"\aBLOCKED\x10\x02\x12\f\n" +
-	"\bRETURNED\x10\x03*I\n" +
+	"\bRETURNED\x10\x03*V\n" +
 	"\x04Role\x12\v\n" +
-	"\aNO_ROLE\x10\x00\x12\b\n" +
+	"\aNO_ROLE\x10\x00\x12\v\n" +
+	"\aMONITOR\x10\x06\x12\b\n" +
 	"\x04READ\x10\x01\x12\b\n" +
 	"\x04KEYS\x10\x02\x12\t\n" +
 	"\x05WRITE\x10\x03\x12\n" +

@@ -10,6 +10,9 @@ import (
 
 // lastRole returns the role with the highest number.
 func (m *Model) lastRole() pb.Role {
+	if m.since(22) {
+		return pb.Role_MONITOR
+	}
 	if m.since(11) {
 		return pb.Role_EDITOR
 	}

@@ -105,7 +105,7 @@ func (m *Model) limitsFitRole(op *pb.CreateToken) bool {
 	case op.Checkout && (op.Keyspace == "" || !usesKeys):
 		return false
 	}
-	return op.Domain == "" || op.Role != pb.Role_ADMIN
+	return op.Domain == "" || op.Role != pb.Role_ADMIN && op.Role != pb.Role_MONITOR
 }
 
 // tokensBeside returns the tokens that remain if a new one is created.

@@ -26,4 +26,4 @@ if [ "$*" = --new-cluster ]; then
 fi
 kgs keyspace create orders --alphabet crockford32 --length 10 --standalone --timeout 1m
 kgs token create --from-file shop.token --role keys --name shop --keyspace orders --timeout 1m
-kgs token create --from-file monitor.token --role read --name monitor --timeout 1m
+kgs token create --from-file monitor.token --role monitor --name monitor --timeout 1m

@@ -191,7 +191,7 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 		}
 	}
 
-	if !pb.Role_READ.Includes(r.Role) || strings.HasPrefix(r.Path, "/v1/keys") { // checkouts and restricted key spaces
+	if !pb.Role_MONITOR.Includes(r.Role) {
 		codes = append(codes, "forbidden")
 	}
 	if r.Reach >= access.OneDomain {
@@ -200,7 +200,7 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 	if !r.IsPublic() && r.Role != pb.Role_ADMIN && r.Reach != access.Neutral {
 		codes = append(codes, "wrong_domain")
 	}
-	if (r.Role == pb.Role_READ || r.Role == pb.Role_KEYS) && !access.SuitsAnyKeyspace(r.Path) {
+	if !r.IsPublic() && pb.Role_KEYS.Includes(r.Role) && !access.SuitsAnyKeyspace(r.Path) {
 		codes = append(codes, "wrong_keyspace")
 	}
 	if r.NeedsInit() && !r.IsPublic() {

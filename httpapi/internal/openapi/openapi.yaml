@@ -30,7 +30,7 @@ info:
     A client that retries can send `Prefer: require-leader` with any request. If the node has been without a leader for longer than an
     election normally lasts, it then answers 503 `no_leader` at once, and closes the connection.
 
-    An operation requires a token with the role shown, or a higher one: `read` < `keys` < `write` < `editor` < `admin`.
+    An operation requires a token with the role shown, or a higher one: `monitor` < `read` < `keys` < `write` < `editor` < `admin`.
     With `--auth local`, only callers on other machines or behind a proxy need a token. With `--auth off`, nobody does.
 servers:
   - url: /
@@ -384,7 +384,7 @@ paths:
       parameters: [Idempotency-Key]
       requestBody:
         content:
-          application/x-ndjson: {schema: {type: string, description: 'One JSON object per line: a NewLink, optionally with the members of LineExtras.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go-home\"}\n{\"url\":\"ftp://go.dev/\"}\n"}
+          application/x-ndjson: {schema: {type: string, format: binary, description: 'One JSON object per line: a NewLink, optionally with the members of LineExtras.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go-home\"}\n{\"url\":\"ftp://go.dev/\"}\n"}
       responses:
         '200':
           description: One line per link, in the order of the batch. Each is a Link, or a Problem with its `line` (the first is 1). A Link that an earlier request created also has `replay` (see Replay).
@@ -404,7 +404,7 @@ paths:
         If that link is exactly what the line asks for, the error also has the member `link`, and otherwise usually `existing`. The alias of a deleted link gets `alias_taken` with `reserved`, unless the line restores it. The preview does not check whether other aliases are free.
       requestBody:
         content:
-          application/x-ndjson: {schema: {type: string, description: 'One NewLink per line.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go\"}\n"}
+          application/x-ndjson: {schema: {type: string, format: binary, description: 'One NewLink per line.'}, example: "{\"url\":\"https://go.dev/\",\"alias\":\"go\"}\n"}
       responses:
         '200':
           description: One line per link, in the order of the batch. Each is a Link, or a Problem with its `line`.
@@ -425,7 +425,7 @@ paths:
       parameters: [Idempotency-Key]
       requestBody:
         content:
-          application/x-ndjson: {schema: {type: string, description: 'One JSON object per line: LinkChanges with the members of ChangeExtras.'}, example: "{\"key\":\"go\",\"url\":\"https://go.dev/doc/\"}\n"}
+          application/x-ndjson: {schema: {type: string, format: binary, description: 'One JSON object per line: LinkChanges with the members of ChangeExtras.'}, example: "{\"key\":\"go\",\"url\":\"https://go.dev/doc/\"}\n"}
       responses:
         '200':
           description: One line per change, in the order of the batch. Each is the changed Link, or a Problem with its `line`.
@@ -2279,7 +2279,7 @@ components:
       description: A time as in RFC 3339. A date without a time is refused, because it can mean the start or the end of that day. `""` means never.
       examples: ["2027-02-01T00:00:00Z"]
     Duration: {type: string, description: 'A duration such as `24h`, `90s`, `1h30m`, `90d` or `2w`, or as in ISO 8601 without months and years, such as `PT720H`.', examples: [24h]}
-    Role: {type: string, enum: [read, keys, write, editor, admin]}
+    Role: {type: string, enum: [monitor, read, keys, write, editor, admin]}
     Cursor: {type: [string, 'null'], description: The `cursor` for the next page. Null on the last page.}
     Problem:
       type: object

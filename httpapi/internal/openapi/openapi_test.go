@@ -60,7 +60,7 @@ func TestCodesFollowFromTheRoute(t *testing.T) {
 			Role:   pb.Role_READ,
 			Reach:  access.AnyDomains,
 		}, `parameters: [limit]`,
-			"unauthorized timeout disk_full domain_not_found wrong_domain wrong_keyspace too_many_requests", "forbidden wrong_clock body_too_slow invalid_idempotency_key"},
+			"unauthorized timeout disk_full domain_not_found wrong_domain wrong_keyspace too_many_requests forbidden", "wrong_clock body_too_slow invalid_idempotency_key"},
 		{router.Route{
 			Method: "PUT",
 			Path:   "/v1/cluster/snapshot",

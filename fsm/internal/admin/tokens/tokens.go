@@ -125,6 +125,8 @@ func (t *Table) refuseInvalid(op *pb.CreateToken) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxName, MaxTTL)
 	case op.Domain != "" && op.Role == pb.Role_ADMIN:
 		return refusal.New(pb.Code_INVALID, "an admin token that is limited to a domain")
+	case op.Role == pb.Role_MONITOR && (op.Domain != "" || len(op.Keyspaces()) > 0):
+		return refusal.New(pb.Code_INVALID, "a monitor's token that is limited to a domain or a key space")
 	case op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > MaxName):
 		return refusal.New(pb.Code_INVALID, "a session needs a name and a TTL, and its person has at most %d bytes", MaxName)
 	case op.Person != "" && op.Supplied:
@@ -135,8 +137,11 @@ func (t *Table) refuseInvalid(op *pb.CreateToken) *pb.Result {
 
 // isRole reports whether a role exists in the command set that the cluster uses.
 func (t *Table) isRole(role pb.Role) bool {
-	if role == pb.Role_EDITOR {
+	switch role {
+	case pb.Role_EDITOR:
 		return t.tx.Uses(cmdset.Editors)
+	case pb.Role_MONITOR:
+		return t.tx.Uses(cmdset.Monitors)
 	}
 	_, known := pb.Role_name[int32(role)]
 	return known && role != pb.Role_NO_ROLE

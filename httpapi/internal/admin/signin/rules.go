@@ -46,7 +46,7 @@ func parseRule(text string) (r rule, err error) {
 	r.role, err = access.ParseRole(role)
 	r.domain = strings.ToLower(domain)
 	switch {
-	case err != nil:
+	case err != nil || r.role == pb.Role_MONITOR: // a monitor cannot use the web UI
 		return r, errors.New("want the role read, keys, write, editor or admin")
 	case limited && !hostName.MatchString(domain):
 		return r, errors.New("want a domain of kgs in ASCII after the @, or default")

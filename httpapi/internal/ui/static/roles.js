@@ -1,6 +1,6 @@
 // What a token may see. self is the answer of /v1/tokens/self, or null before there is one.
 
-const roles = ["", "read", "keys", "write", "editor", "admin"];
+const roles = ["", "monitor", "read", "keys", "write", "editor", "admin"];
 
 export const hasRole = (self, role = "") => roles.indexOf(self?.role ?? "") >= roles.indexOf(role);
 
