@@ -27,7 +27,7 @@ var axe = sync.OnceValues(func() (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	npm := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=0")
-	npm.Dir, npm.WaitDelay = dir, time.Second
+	npm.Dir, npm.WaitDelay = dir, time.Minute
 	if out, err := npm.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("npm cannot fetch axe-core: %w\n%s", err, out)
 	}

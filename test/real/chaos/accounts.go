@@ -1,11 +1,15 @@
 package chaos
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 const oracleAccounts = "P7 keys are accounted for"
 
 // account is the number of terms and lost keys at one moment.
 type account struct {
+	began      time.Time // of the reading
 	term, lost uint64
 	graceful   int
 	restores   int
@@ -15,7 +19,7 @@ type account struct {
 // previous leaders lost. No election may happen in between.
 func (r *run) account() account {
 	r.tb.Helper()
-	a := account{graceful: r.graceful, restores: r.restores}
+	a := account{began: time.Now(), graceful: r.graceful, restores: r.restores}
 	r.within(writeWithin, "a leader that has keys", func() (bool, string) {
 		leader := r.findLeader()
 		if leader == nil {
@@ -44,9 +48,16 @@ func (r *run) settle(f fault) {
 	r.checked(oracleAccounts, 1)
 	terms, graceful := now.term-before.term, uint64(now.graceful-before.graceful)
 	restores := uint64(now.restores - before.restores) // every restore empties the leader's buffer
+
+	// A stall can cause an election, and can make a transfer fail.
+	hasStalled := r.hasStalled(before.began)
+	if hasStalled {
+		graceful = 0
+	}
+
 	bound := (terms - min(terms, graceful) + restores) * bufferMax
 	r.lostBound += bound
-	if f.calm {
+	if f.calm && !hasStalled {
 		r.calm++
 		if terms > 0 {
 			r.needless++

@@ -20,7 +20,7 @@ const (
 // checkBounds checks the resources that each node uses after the clients have stopped.
 func (r *run) checkBounds() {
 	for _, n := range r.cluster.Nodes {
-		m, err := readMetrics(n)
+		m, err := awaitMetrics(n)
 		if err != nil {
 			r.violatef(oracleBounds, "%s: %v", n.ID, err)
 			continue

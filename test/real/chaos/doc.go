@@ -11,7 +11,8 @@
 // A single recovery may take five times as long as promised, because the machine may be busy; the median may
 // not. During maintenance, clients must see no error. Requests without retries have two exceptions, both at a
 // node that stops: a new connection that is reset once the node has stopped listening, and a write on an idle
-// connection that the node closes.
+// connection that the node closes. While the machine stalls, a run checks only the promises that do not depend on
+// time; see [proc.Stalls].
 //
 // # Running it
 //

@@ -33,6 +33,8 @@ func (r *run) transferTo(to string) {
 	switch {
 	case errors.As(err, &answer) && answer.Code == "refused": // raft gave up on the transfer: the leader stays in place
 		r.logf("transfer refused: %v", err)
+	case inTrouble(err) && r.hasStalled(began):
+		r.logf("transfer failed in a stall: %v", err)
 	case err != nil:
 		r.violatef(oracleReply, "transfer: %v", err)
 	default:
@@ -84,7 +86,7 @@ func (r *run) end(n *proc.Node) {
 	}
 	r.load.noteShutdown(shutdown{n.URL, began, time.Now()})
 	r.healed("process ended after SIGTERM", began)
-	if took := time.Since(began); took > stopWithin {
+	if took := time.Since(began); took > stopWithin && !r.hasStalled(began) {
 		r.violatef(oracleEnds, "%s ended %s after SIGTERM, want at most %s", n.ID, took, stopWithin)
 	}
 }

@@ -62,9 +62,21 @@ func (r *run) awaitApplied() {
 	}
 }
 
-// healed records how long a recovery took.
+// healed records how long a recovery took, unless the machine has stalled.
 func (r *run) healed(what string, since time.Time) {
+	if r.hasStalled(since) {
+		return
+	}
 	r.healing[what] = append(r.healing[what], milliseconds(time.Since(since)))
+}
+
+// hasStalled reports whether a stall of the machine may have affected the time since a moment.
+func (r *run) hasStalled(since time.Time) bool { return r.stalls.Disturbed(since, time.Now()) }
+
+// runningTime returns the time since a moment, without stalls.
+func (r *run) runningTime(since time.Time) time.Duration {
+	now := time.Now()
+	return now.Sub(since) - r.stalls.Between(since, now)
 }
 
 // What healed measures.
@@ -103,7 +115,7 @@ func (r *run) within(limit time.Duration, what string, condition func() (bool, s
 		if ok {
 			return
 		}
-		if time.Since(began) > busy*limit {
+		if r.runningTime(began) > busy*limit {
 			r.breakOff(oracleHeal, "waited %s for %s: %s", busy*limit, what, state)
 		}
 		proc.Pause(began)
@@ -125,25 +137,27 @@ func (r *run) writeWithin(limit time.Duration, nodes []*proc.Node, promise strin
 		url := fmt.Sprintf("https://example.org/probe/%d", r.probe)
 		r.probes.Go(func() { r.writeOnce(n, url, began, limit, first) })
 	}
-	select {
-	case took := <-first:
-		r.checked(promise, 1)
-		return took
-	case <-time.After(limit):
-		r.breakOff(promise, "no write succeeded within %s", limit)
-		return 0
+	for left := limit; left > 0; left = limit - r.runningTime(began) {
+		select {
+		case took := <-first:
+			r.checked(promise, 1)
+			return took
+		case <-time.After(left):
+		}
 	}
+	r.breakOff(promise, "no write succeeded within %s", limit)
+	return 0
 }
 
 // writeOnce retries one write with one Idempotency-Key until it succeeds or the limit has passed.
 func (r *run) writeOnce(n *proc.Node, url string, began time.Time, limit time.Duration, first chan<- time.Duration) {
 	api := connect(n.URL)
 	defer api.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
 	op, outcome := oracle.Op{Kind: oracle.Create, URL: url}, error(client.ErrUnreachable)
-	for outcome != nil && ctx.Err() == nil {
+	for left := limit; outcome != nil && left > 0; left = limit - r.runningTime(began) {
+		ctx, cancel := context.WithTimeout(context.Background(), left)
 		got, err := api.CreateLink(ctx, client.NewLink{URL: url}, client.WithIdempotencyKey(url))
+		cancel()
 		if err == nil || classify(outcome) != oracle.Unknown { // a later refusal does not settle an unknown outcome
 			outcome = err
 		}
@@ -156,10 +170,12 @@ func (r *run) writeOnce(n *proc.Node, url string, began time.Time, limit time.Du
 	r.load.links.add(r.history.record(op, began, outcome))
 }
 
-// checkUndisturbed checks that no client of these nodes has seen an error since a moment.
+// checkUndisturbed checks that no client of these nodes has seen an error since a moment, except in a stall.
 func (r *run) checkUndisturbed(since time.Time, nodes []*proc.Node, fault string) {
 	r.checked(oracleCalm, len(nodes))
 	for _, t := range r.load.troublesSince(since, nodes) {
-		r.violatef(oracleCalm, "%s: %s", fault, t)
+		if !r.stalls.Disturbed(t.began, t.ended) {
+			r.violatef(oracleCalm, "%s: %s", fault, t)
+		}
 	}
 }

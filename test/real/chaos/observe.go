@@ -10,15 +10,23 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // lookTimeout is the deadline for reading from a node, which may be frozen.
 const lookTimeout = 2 * time.Second
 
-// readMetrics returns a node's metrics by name, including labels.
-func readMetrics(n *proc.Node) (map[string]float64, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), lookTimeout)
+// readMetrics returns the metrics of a node that may be frozen, by name, including labels.
+func readMetrics(n *proc.Node) (map[string]float64, error) { return readMetricsWithin(lookTimeout, n) }
+
+// awaitMetrics is readMetrics for a node that must answer.
+func awaitMetrics(n *proc.Node) (map[string]float64, error) {
+	return readMetricsWithin(check.Patience, n)
+}
+
+func readMetricsWithin(timeout time.Duration, n *proc.Node) (map[string]float64, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	a, err := plainRequest(ctx, http.MethodGet, n.URL+"/metrics", "")
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -29,12 +30,24 @@ func (r *run) newID() string {
 }
 
 // remove removes a node from the cluster. If a slow attempt has succeeded, the client's next one finds no node.
+//
+// While a node stalls, the cluster is right to refuse a removal, so the admin waits for the end of the stall.
 func (r *run) remove(n *proc.Node) error {
-	err := r.api().Remove(context.Background(), n.ID, false)
-	if errors.Is(err, client.ErrOutcomeUnknown) && client.HasCode(err, client.CodeNodeNotFound) {
-		return nil
+	api := r.api()
+	defer api.Close()
+
+	mayBeRemoved := false
+	for start := time.Now(); ; proc.Pause(start) {
+		began := time.Now()
+		err := api.Remove(context.Background(), n.ID, false)
+		mayBeRemoved = mayBeRemoved || errors.Is(err, client.ErrOutcomeUnknown)
+		if mayBeRemoved && client.HasCode(err, client.CodeNodeNotFound) {
+			return nil
+		}
+		if err == nil || !r.hasStalled(began) || time.Since(start) > check.Patience {
+			return err
+		}
 	}
-	return err
 }
 
 // awaitVoter waits until the leader has promoted a node that joined. Other nodes may still know it as the

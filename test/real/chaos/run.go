@@ -31,6 +31,7 @@ type run struct {
 	random    *rand.Rand
 	began     time.Time
 	cluster   *proc.Cluster
+	stalls    *proc.Stalls
 	history   *history
 	load      *load
 	network   *network // nil if all nodes are on loopback
@@ -103,6 +104,7 @@ func startOf(tb testing.TB, name string, s settings, nodes int, binary string) *
 		layout.Host, layout.Args = r.network.host, append(layout.Args, "--insecure", "--auth", "off")
 	}
 	r.cluster = layout.Start(tb)
+	r.stalls = r.cluster.WatchStalls()
 	tb.Cleanup(r.load.stop) // stop the clients before the nodes
 	for _, n := range r.cluster.Nodes {
 		r.load.attach(n)

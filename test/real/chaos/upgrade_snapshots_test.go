@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -36,18 +35,22 @@ func outgrowLog(t *testing.T, n *proc.Node) client.Link {
 	api := connect(n.URL)
 	long := client.NewLink{URL: "https://example.org/" + strings.Repeat("a", 2000)}
 	first := check.Must(api.CreateLink(t.Context(), long))
-	applied := check.Must(readMetrics(n))["kgs_applied_index"]
+	applied := check.Must(awaitMetrics(n))["kgs_applied_index"]
 
-	// A node keeps 512 entries of this size, and takes a snapshot after as many. It deletes its log in
-	// files of 16 MiB.
-	for range 1300 {
-		check.Must(api.CreateLinks(t.Context(), slices.Repeat([]client.NewLink{long}, 60)))
+	isOutgrown := func() bool {
+		metrics := check.Must(awaitMetrics(n))
+		return metrics["kgs_applied_index"]-metrics["kgs_log_entries"] > applied+200
 	}
 
-	proc.Until(t, check.Patience, func() (bool, string) {
-		metrics := check.Must(readMetrics(n))
-		return metrics["kgs_applied_index"]-metrics["kgs_log_entries"] > applied+200, "the log still has the link"
-	})
+	// A node keeps 512 entries of this size, and takes a snapshot after as many. It deletes its log in
+	// files of 16 MiB. The client would spend much time on encoding and decoding the same links.
+	batch := strings.Repeat(fmt.Sprintf("{%q:%q}\n", "url", long.URL), 60)
+	for sent := 0; sent < 1300 && (sent%50 != 0 || !isOutgrown()); sent++ {
+		check.Must(plainRequest(t.Context(), "POST", n.URL+"/v1/links/batch", batch,
+			"Content-Type", "application/x-ndjson", "X-Kgs-Timeout", "30s"))
+	}
+
+	proc.Until(t, check.Patience, func() (bool, string) { return isOutgrown(), "the log still has the link" })
 	return first
 }
 

@@ -184,13 +184,9 @@ func (s subject) received(t *testing.T, keys ...string) {
 // want runs an order that must end with this outcome and code.
 func (s subject) want(t *testing.T, o order, outcome, code string) result {
 	t.Helper()
-	do := func() result { return s.do(t, o) }
-	if outcome == failed {
-		do = repeatedIfLate(do)
-	}
-
-	r := do()
-	if r.Outcome != outcome || r.Code != code {
+	began := time.Now()
+	r := s.do(t, o)
+	if !isRightOutcome(r.Outcome, outcome, time.Since(began)) || r.Code != code {
 		t.Fatalf("%s: got %s %q, want %s %q: %s", o.Op, r.Outcome, r.Code, outcome, code, r.Message)
 	}
 	return r

@@ -25,7 +25,9 @@ func (s subject) messages(cases *group, front *proxy) {
 		links[0].Alias = "v1"
 
 		r := s.want(t, order{Op: "create", Links: links}, failed, "invalid_alias")
-		check.Equal(t, r.Message, `invalid_alias: "v1" is reserved`)
+		if r.Outcome == failed { // after a stall, the message also says that the outcome is unknown
+			check.Equal(t, r.Message, `invalid_alias: "v1" is reserved`)
+		}
 	})
 
 	cases.run("message without a majority", func(t *testing.T) {

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,30 +16,37 @@ import (
 // oneAddress checks calls through a load balancer that keeps choosing a faulty node.
 func (s subject) oneAddress(cases *group, front *proxy) {
 	cases.run("one address with a node that is cut off", func(t *testing.T) {
-		const refusals = 6
-		attempts := 0
+		const refusals = 5
 		var mu sync.Mutex
+		var required []bool // whether each attempt requires a leader, in the order of arrival
 		conns := map[string]bool{}
-		cutOff := func(w http.ResponseWriter, r *http.Request, _ func() response) {
-			mu.Lock()
-			defer mu.Unlock()
-
-			attempts++
-			if prefer := r.Header.Get("Prefer"); strings.Contains(prefer, "require-leader") != (attempts <= 4) {
-				t.Errorf("attempt %d prefers %q, want require-leader in the first four", attempts, prefer)
+		noting := func(f fault) fault {
+			return func(w http.ResponseWriter, r *http.Request, forward func() response) {
+				mu.Lock()
+				required = append(required, strings.Contains(r.Header.Get("Prefer"), "require-leader"))
+				conns[r.RemoteAddr] = true
+				mu.Unlock()
+				f(w, r, forward)
 			}
-			conns[r.RemoteAddr] = true
-			noLeader(w, r, nil)
 		}
+		deleted := func(w http.ResponseWriter, _ *http.Request, _ func() response) { w.WriteHeader(http.StatusNoContent) }
 
 		// fetch would share the connections to front with other cases.
-		script := startProxy(t, front.nodes).script(append(slices.Repeat([]fault{cutOff}, refusals), pass)...)
-		s.want(t, order{Op: "take", Count: 1, Addrs: script.addrs[:1]}, ok, "")
+		script := startProxy(t, front.nodes).script(append(slices.Repeat([]fault{noting(noLeader)}, refusals), noting(deleted))...)
+		began := time.Now()
+		s.want(t, order{Op: "delete", Key: "a", Version: 1, Addrs: script.addrs[:1]}, ok, "")
+		mayHaveHedged := time.Since(began) >= maxSilence
 
 		mu.Lock()
 		defer mu.Unlock()
-		if len(conns) == refusals { // a stalled machine can cause a few
-			t.Errorf("each of %d attempts has opened a connection, although none was closed", refusals)
+		if mayHaveHedged {
+			// A hedge opens a connection, and can overtake an earlier attempt or cancel it.
+			check.Less(t, strings.Count(fmt.Sprint(required), "true"), 5)
+			return
+		}
+		check.DeepEqual(t, required, []bool{true, true, true, true, false, false})
+		if len(conns) > refusals {
+			t.Errorf("each of %d attempts has opened a connection, although none was closed", len(conns))
 		}
 	})
 

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -40,11 +41,17 @@ func (s subject) setup(cases *group) {
 				addrs = append(addrs, startUntrusted(t, &connections))
 			}
 
+			began := time.Now()
 			r := s.want(t, order{Op: "take", Count: 1, Addrs: addrs}, failed, "")
+			took := time.Since(began)
 			check.Contains(t, r.Message, optionForCA[s.name])
 
-			// A slow handshake causes a few more. Retries until the timeout would cause a hundred.
-			if got := connections.Load(); got > 20 {
+			if took > patience-maxSilence {
+				t.Errorf("%d addresses: the client has retried until its timeout", count)
+			}
+
+			// A slow handshake causes a few more connections, and a stall any number.
+			if got := connections.Load(); got > 20 && took < maxSilence {
 				t.Errorf("%d addresses got %d connections, want at most 20", count, got)
 			}
 		}

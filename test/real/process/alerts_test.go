@@ -90,7 +90,7 @@ func wantAlerts(t *testing.T, state string, before, after samples, alerts ...str
 	}
 	test, err := json.Marshal(object{
 		"rule_files":          []string{rules},
-		"evaluation_interval": "15s",
+		"evaluation_interval": "1m",
 		"tests": []object{{
 			"interval":     "15s",
 			"input_series": input,

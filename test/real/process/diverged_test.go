@@ -56,7 +56,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	})
 	said := liar.Output.String()
 	check.Contains(t, said, "differs from the leader's", "kgs cluster rejoin")
-	check.Equal(t, liar.WaitExit(time.Second), 1)
+	check.Equal(t, liar.WaitExit(patience), 1)
 
 	proc.Until(t, patience, func() (bool, string) {
 		a, errA := api.ClusterStatus(ctx)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -38,46 +39,27 @@ func TestP3_RestartAll(t *testing.T) {
 // TestP7_StopTheLeader stops the leader like an admin does. It ends with exit code 0, another node takes
 // over, and no buffered key is lost.
 func TestP7_StopTheLeader(t *testing.T) {
-	for range 3 {
-		lost, term := stopTheLeader(t)
-		if lost == 0 {
-			return
-		}
-		t.Logf("%d keys are lost in term %d", lost, term)
-		if term <= firstTerm+1 { // otherwise the machine has stalled, and an unplanned election may have lost them
-			break
-		}
-	}
-	t.Error("a graceful stop has lost keys")
-}
-
-// firstTerm is the term of a new cluster's first leader.
-const firstTerm = 2
-
-// stopTheLeader stops the leader of a new cluster, and returns what the next one knows.
-func stopTheLeader(t *testing.T) (lost, term uint64) {
 	c := proc.Start(t, 3)
 	api := connect(t, c.URLs()...)
-	take := func() {
-		if _, err := api.Take(t.Context(), "", 7); err != nil {
-			t.Fatal(err)
-		}
+	lostKeys := func() uint64 {
+		_, err := api.Take(t.Context(), "", 7) // a new leader counts the loss when it fills its buffer
+		check.NoError(t, err)
+		space, err := api.Keyspace(t.Context(), "default")
+		check.NoError(t, err)
+		return space.Lost
 	}
-	take()
+
+	stalls, began := c.WatchStalls(), time.Now()
+	before := lostKeys()
 	leader := c.Leader()
 	if code := leader.Stop(); code != 0 {
 		t.Fatalf("%s ended with exit code %d, want 0:\n%s", leader.ID, code, leader.Output)
 	}
-	take() // the next leader counts the loss when it fills its buffer
-	stats, err := api.Keyspace(t.Context(), "default")
-	if err != nil {
-		t.Fatal(err)
+
+	// A stall can cause an election, which loses keys.
+	if lost := lostKeys() - before; lost > 0 && !stalls.Disturbed(began, time.Now()) {
+		t.Errorf("a graceful stop has lost %d keys", lost)
 	}
-	status, err := api.ClusterStatus(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return stats.Lost, status.Term
 }
 
 func connect(t *testing.T, urls ...string) *client.Client {

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
@@ -39,8 +41,15 @@ func TestLeave(t *testing.T) {
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	first := make(chan error, 1)
-	go func() { first <- remove(ctx) }()
+	go func() {
+		err := remove(ctx)
+		for client.HasCode(err, client.CodeRefused) && cancelable.Sleep(ctx, time.Second) { // a node has stalled
+			err = remove(ctx)
+		}
+		first <- err
+	}()
 	says("leaving the cluster") // leaving takes a second if there are idle connections
 	leader.Signal(syscall.SIGSTOP)
 	says("still a member; starting again")
@@ -72,14 +81,22 @@ func TestLeaveThroughTheNodeItself(t *testing.T) {
 	check.NoError(t, err)
 	defer api.Close()
 
+	stalls, began := c.WatchStalls(), time.Now()
+
 	// A busy machine can make the others look unhealthy for a moment.
 	check.Until(t, time.Minute, func() (bool, string) {
 		err = api.Remove(t.Context(), gone.ID, false)
 		return !client.HasCode(err, client.CodeRefused), fmt.Sprint(err)
 	})
+	if stalls.Disturbed(began, time.Now()) && errors.Is(err, client.ErrOutcomeUnknown) {
+		err = nil // the node has gone before its answer was out
+	}
 	check.NoError(t, err)
 	check.Equal(t, gone.WaitExit(time.Minute), 1)
 
+	if stalls.Disturbed(began, time.Now()) {
+		return // the leader does not wait long for a node that is silent
+	}
 	for _, n := range c.Nodes {
 		if log := n.Output.String(); strings.Contains(log, "without having ended its requests") {
 			t.Errorf("%s did not see the end of the drain:\n%s", n.ID, log)

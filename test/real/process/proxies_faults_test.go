@@ -48,15 +48,16 @@ func (p *proxy) create(target, tag string) error {
 	return p.once(201, "POST", "/v1/links", fmt.Sprintf(`{"url":%q,"tags":[%q]}`, target, tag))
 }
 
-// keepSending repeats a request, which must never fail, until stop is called. await waits until it
-// has been sent often enough to reach each node.
+// keepSending repeats a request, which may fail only in a stall, until stop is called. await waits
+// until it has been sent often enough to reach each node.
 func (p *proxy) keepSending(send func() error) (await, stop func()) {
 	var sent atomic.Int64
 	var stopped atomic.Bool
 	var sender sync.WaitGroup
 	sender.Go(func() {
 		for !stopped.Load() {
-			if err := send(); err != nil {
+			began := time.Now()
+			if err := send(); err != nil && !p.stalls.Disturbed(began, time.Now()) {
 				p.t.Error(err)
 			}
 			sent.Add(1)

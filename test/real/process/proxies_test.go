@@ -64,6 +64,7 @@ type proxy struct {
 	*proxies.Proxy
 	t       *testing.T
 	cluster *proc.Cluster
+	stalls  *proc.Stalls
 	web     *http.Client // reaches the proxy, whatever the URL
 }
 
@@ -79,6 +80,7 @@ func newProxy(t *testing.T, program string, nodesHaveTLS bool) *proxy {
 
 	p := &proxy{t: t}
 	p.cluster = proc.Layout{Nodes: 3, TLS: nodesHaveTLS, Args: proxies.NodeArgs(t, "127.0.0.1")}.Start(t)
+	p.stalls = p.cluster.WatchStalls()
 	p.cluster.AwaitToken()
 	p.cluster.Certify("site")
 
@@ -104,6 +106,7 @@ func (p *proxy) send(status int, method, path, contentType, body string) *http.R
 	r.Header = http.Header{
 		"Authorization":    {"Bearer " + p.cluster.Token},
 		"Content-Type":     {contentType},
+		"X-Kgs-Timeout":    {"30s"}, // the default would not outlast a stall
 		"X-Forwarded-For":  {"192.0.2.1"},
 		"X-Forwarded-Host": {"go.example"},
 		"Forwarded":        {"for=192.0.2.2;host=go.example"},

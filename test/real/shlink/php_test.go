@@ -24,7 +24,7 @@ func installPHP(t *testing.T) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	composer := exec.CommandContext(ctx, "composer", "install", "--no-interaction", "--no-progress", "--no-plugins", "--no-scripts")
-	composer.Dir, composer.WaitDelay, composer.Env = dir, time.Second, append(os.Environ(), "COMPOSER_ALLOW_SUPERUSER=1")
+	composer.Dir, composer.WaitDelay, composer.Env = dir, time.Minute, append(os.Environ(), "COMPOSER_ALLOW_SUPERUSER=1")
 	if out, err := composer.CombinedOutput(); err != nil {
 		if ctx.Err() != nil || noPackages.Match(out) {
 			t.Skipf("Composer cannot fetch the SDK: %v\n%s", err, out)

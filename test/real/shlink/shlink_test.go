@@ -56,7 +56,7 @@ func install(t *testing.T) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	npm := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=0", "--fetch-timeout=20000")
-	npm.Dir, npm.WaitDelay = dir, time.Second
+	npm.Dir, npm.WaitDelay = dir, time.Minute
 	if out, err := npm.CombinedOutput(); err != nil {
 		if ctx.Err() != nil || unreachable.Match(out) {
 			t.Skipf("npm cannot fetch the SDK: %v\n%s", err, out)

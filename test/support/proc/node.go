@@ -31,10 +31,11 @@ type Node struct {
 	DebugAddr string  // of the profiles; "" unless Layout.Debug is set
 	Output    *Output // of all the node's processes
 
-	mu      sync.Mutex
-	process *exec.Cmd
-	exited  chan struct{}
-	watched bool // cleanup at the end of the test is registered
+	mu       sync.Mutex
+	process  *exec.Cmd
+	exited   chan struct{}
+	isFrozen bool // by Signal
+	watched  bool // cleanup at the end of the test is registered
 }
 
 // Start starts the node's process. It is killed when the test ends.
@@ -68,6 +69,7 @@ func (n *Node) Start() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.process, n.exited = cmd, exited
+	n.isFrozen = false
 	if !n.watched {
 		n.watched = true
 		tb.Cleanup(n.cleanUp)
@@ -106,6 +108,9 @@ func (n *Node) cleanUp() {
 func (n *Node) Signal(s syscall.Signal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if s == syscall.SIGSTOP || s == syscall.SIGCONT {
+		n.isFrozen = s == syscall.SIGSTOP
+	}
 	if err := n.process.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		n.cluster.tb.Fatalf("signal %s: %v", n.ID, err)
 	}

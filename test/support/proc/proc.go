@@ -70,6 +70,7 @@ type Cluster struct {
 	tb     testing.TB
 	layout Layout
 	web    *http.Client
+	stalls *Stalls // nil until WatchStalls
 	Nodes  []*Node
 	Dir    string
 	Token  string // Leader sends it; "" if there is none
@@ -255,6 +256,7 @@ func (c *Cluster) place(ids []string) {
 			Addr:      fmt.Sprintf("%s:%d", host.IP, peer),
 			DebugAddr: debug,
 		})
+		c.stalls.add(c.Nodes[len(c.Nodes)-1])
 	}
 }
 
