@@ -26,19 +26,19 @@ func TestASuppliedToken(t *testing.T) {
 			return send(t, n.s, "POST", "/v1/tokens", body, admin).wantNoText(secret)
 		}
 
-		first := post(supplying(text, `,"ttl":"1h"`)).wantStatus(http.StatusCreated).wantText(id)
+		first := post(supplying(text, `,"ttl":"2m"`)).wantStatus(http.StatusCreated).wantText(id)
 		send(t, n.s, "POST", "/v1/keys", "", "X-Api-Key: "+text).wantSuccess()
 
 		time.Sleep(time.Minute)
-		again := post(supplying(text, `,"ttl":"60m"`)).wantStatus(http.StatusOK)
+		again := post(supplying(text, `,"ttl":"120s"`)).wantStatus(http.StatusOK)
 		check.Equal(t, again.Body.String(), first.Body.String())
-		post(supplying(text, `,"ttl":"2h"`)).wantProblem(http.StatusConflict, "token_exists", "ttl 1h0m0s, not 2h0m0s")
+		post(supplying(text, `,"ttl":"3m"`)).wantProblem(http.StatusConflict, "token_exists", "ttl 2m0s, not 3m0s")
 
-		time.Sleep(time.Hour)
-		post(supplying(text, `,"ttl":"1h"`)).wantProblem(http.StatusConflict, "token_expired", id)
+		time.Sleep(2 * time.Minute)
+		post(supplying(text, `,"ttl":"2m"`)).wantProblem(http.StatusConflict, "token_expired", id)
 
 		send(t, n.s, "DELETE", "/v1/tokens/"+id, "", admin).wantSuccess()
-		post(supplying(text, `,"ttl":"1h"`)).wantProblem(http.StatusConflict, "token_revoked", id)
+		post(supplying(text, `,"ttl":"2m"`)).wantProblem(http.StatusConflict, "token_revoked", id)
 
 		for _, malformed := range []string{"", text + "\n", text[1:], "kgs_" + id + "_" + strings.Repeat("a", 43)} {
 			post(supplying(malformed, "")).wantProblem(http.StatusBadRequest, "invalid_request", "token")

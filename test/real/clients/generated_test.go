@@ -31,8 +31,8 @@ func TestGeneratedGoClient(t *testing.T) {
 
 	run(t, dir, "go", "tool", "oapi-codegen", "-generate", "types,client", "-package", "main", "-o", "api.go", "openapi.json")
 
-	// The client has over 100,000 lines, which are not worth optimizing.
-	run(t, dir, "go", "build", "-buildvcs=false", "-gcflags=-N -l", "-o", "client", ".")
+	// The client has over 100,000 lines, which are worth neither optimizing nor debug information.
+	run(t, dir, "go", "build", "-buildvcs=false", "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "client", ".")
 	check.Contains(t, run(t, dir, "./client", url),
 		"length of a key: 6\n",
 		"size: int64(56800235584)\n",
