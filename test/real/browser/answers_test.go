@@ -95,9 +95,7 @@ func TestLateAnswers(t *testing.T) {
 
 	p.act("k001", "Edit")
 	command(t, node, "", "links", "update", "k001", "--title", "Theirs")
-	p.run(`window.said = "";
-		const toast = document.getElementById("toast");
-		new MutationObserver(() => { said += toast.textContent; }).observe(toast, { childList: true })`)
+	p.recordToasts()
 	meanwhile("PATCH", func() { p.enter("dialog [name=title]", "Mine") }, `$("dialog").close()`)
 	if !evaluate[bool](p, `said.includes("Not saved")`) {
 		t.Error("an edit failed silently after its dialog was closed")

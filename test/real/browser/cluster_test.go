@@ -18,13 +18,16 @@ func TestCluster(t *testing.T) {
 	c := proc.Start(t, 3)
 	own := c.Leader()
 	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *proc.Node) bool { return n == own })
-	leader := others[0]
 	p := open(t, 360, own.URL+"/#links")
 	p.shows("#health[data-state=good]", "Healthy")
 	p.click("#health")
 	p.shows("#verdict", "can lose 1 more node")
 	p.shows("#warning-count", "no warnings")
 	p.until(`$$(".upkeep").filter((el) => /free disk\s+[\d.,]+\s\wiB of /.test(el.innerText)).length === 3`)
+	if p.text("#leads") == others[0].ID+" leads" { // a stall has caused an election
+		slices.Reverse(others)
+	}
+	leader := others[0]
 	p.choose("[data-node="+leader.ID+"]", "Make leader")
 	p.click("dialog .primary")
 	// The cluster refuses a transfer if a node stalls for a second, and the next ones for a while.

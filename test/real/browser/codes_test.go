@@ -334,8 +334,9 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 	p.fits()
 
 	p.run(`navigator.clipboard.writeText = () => Promise.reject(); document.execCommand = () => false`)
+	p.recordToasts()
 	p.choose("#issued", "Copy codes")
-	p.shows("#toast", "Not copied")
+	p.until(`said.includes("Not copied")`)
 	p.refuseReload()
 
 	p.issue("3")

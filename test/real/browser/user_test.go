@@ -209,6 +209,14 @@ func (p *page) reread() {
 	p.until(`!$("#progress")`)
 }
 
+// recordToasts collects the texts of all toasts in the variable said. A toast itself may not outlast a stall.
+func (p *page) recordToasts() {
+	p.t.Helper()
+	p.run(`window.said = "";
+		const toast = document.getElementById("toast");
+		new MutationObserver(() => { said += toast.textContent; }).observe(toast, { childList: true })`)
+}
+
 // intercept passes the page's requests to statements that see url, options, node (the real fetch) and
 // refuse(status, problem). If they return nothing, the node answers.
 func (p *page) intercept(js string) {

@@ -251,8 +251,8 @@ func TestChart(t *testing.T) {
 	}
 	awaitVoters(t, 3, pods[0], kgs)
 
-	// The probes have passed, but nothing in the chart has initialized the cluster.
-	if _, err := kgs(pods[1], "keys", "take", "--timeout", "5s"); !strings.Contains(fmt.Sprint(err), "not_initialized") {
+	// The probes have passed, but nothing in the chart has initialized the cluster. The timeout outlasts a stall.
+	if _, err := kgs(pods[1], "keys", "take", "--timeout", "8s"); !strings.Contains(fmt.Sprint(err), "not_initialized") {
 		t.Fatalf("a key before the init: got %v, want not_initialized", err)
 	}
 	_, err = kgs(pods[1], "cluster", "init")

@@ -26,7 +26,7 @@ func TestClusterInit(t *testing.T) {
 	admin.sees("KgsNotInitialized", "")
 	c.Token = token
 	awaitText(t, c.Leader().Output, "waiting for an admin")
-	admin.env.kgsFails(t, "kgs snapshot restore", "keys", "take", "--addr", all, "--timeout", "3s")
+	admin.env.kgsFails(t, "kgs snapshot restore", "keys", "take", "--addr", all, "--timeout", "8s") // outlasts a stall
 	kgs(t, "health", "--redirects", "--addr", all, "--timeout", "1m")
 	kgs(t, "cluster", "check", "--addr", all, "--timeout", "1m")
 	check.Equal(t, len(check.Must(os.ReadDir(backups))), 0)

@@ -52,10 +52,15 @@ rm -r data
 
 ./start.sh
 until kgs status --timeout 1m | grep KgsNotInitialized; do sleep 0.2; done
-sed 's/--timeout 1m/--timeout 5s/' setup.sh >impatient.sh
+
+# These wait for their timeout, which outlasts a stall.
+sed 's/--timeout 1m/--timeout 8s/' setup.sh >impatient.sh
+refused not_initialized kgs keys take --keyspace orders --token-file shop.token --timeout 8s &
+shop=$!
+refused not_initialized kgs keys take --timeout 8s &
 refused not_initialized sh ./impatient.sh
-refused not_initialized kgs keys take --keyspace orders --token-file shop.token --timeout 5s
-refused not_initialized kgs keys take --timeout 5s
+wait $shop
+wait $!
 refused KgsNotInitialized kgs status --check --timeout 1m
 
 kgs snapshot restore first.backup --yes --timeout 1m
