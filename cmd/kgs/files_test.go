@@ -36,6 +36,7 @@ func TestFilesFromWindows(t *testing.T) {
 	do("grüß dich\n", "links create https://a.example/ --alias locked --password-file -")
 	request, _ := http.NewRequest("POST", addr+"/locked/unlock", strings.NewReader("password="+url.QueryEscape("grüß dich")))
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	request.Header.Set("X-Kgs-Timeout", "30s") // the default would not outlast a stall
 	request.Close = true
 	response, err := http.DefaultTransport.RoundTrip(request)
 	if err != nil {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -31,10 +30,10 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 			format == "csv" && strings.Contains(file, ";") {
 			t.Errorf("%s\nfrom\n%s", shown, file)
 		}
-		visitor := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error {
-			return http.ErrUseLastResponse
-		}}
-		response, err := visitor.PostForm(addr+"/"+format+"/unlock", url.Values{"password": {"sesame"}})
+		request, _ := http.NewRequest("POST", addr+"/"+format+"/unlock", strings.NewReader("password=sesame"))
+		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		request.Header.Set("X-Kgs-Timeout", "30s") // the default would not outlast a stall
+		response, err := http.DefaultTransport.RoundTrip(request)
 		if err != nil {
 			t.Fatal(err)
 		}
