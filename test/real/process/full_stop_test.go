@@ -23,8 +23,8 @@ func TestMistakesOfAnUpgradeWithAFullStop(t *testing.T) {
 	t.Parallel()
 
 	// What the old node logs if it starts after the upgrade. The handshake gives 0.4.0 away, but only the
-	// status gives 0.14.0 away.
-	lateAdvice := map[string]string{"0.4.0": tooOld, "0.14.0": "upgrade this node"}
+	// status gives 0.13.0 away.
+	lateAdvice := map[string]string{"0.4.0": tooOld, "0.13.0": "upgrade this node"}
 	for _, release := range releases.All(t) {
 		if advice, ok := lateAdvice[release.Name]; ok {
 			t.Run(release.Name, func(t *testing.T) { makeUpgradeMistakes(t, proc.BinaryOf(t, release.Commit), advice) })
