@@ -44,7 +44,9 @@ type thawedCluster struct {
 
 func thaw(t *testing.T, release releases.Release) thawedCluster {
 	dir, m := unpackArchive(t, release.Cluster)
-	nodes := proc.Existing(t, dir, []string{m.Leader, m.Follower, m.Lagging}, "--auth", "on").Nodes
+
+	// The age of the recording is no downtime.
+	nodes := proc.Existing(t, dir, []string{m.Leader, m.Follower, m.Lagging}, "--auth", "on", "--max-downtime", "never").Nodes
 	return thawedCluster{m, dir, nodes[0], nodes[1], nodes[2]}
 }
 
