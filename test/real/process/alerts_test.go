@@ -329,6 +329,14 @@ func TestAlertsAndTheTimesOfScrapes(t *testing.T) {
 	}
 }
 
+func TestAlertsAboutUpkeep(t *testing.T) {
+	t.Parallel()
+	needPromtool(t)
+	if out, err := exec.Command("promtool", "test", "rules", "testdata/upkeep-alerts.yaml").CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 func TestAlertsAboutKeysLeft(t *testing.T) {
 	t.Parallel()
 	needPromtool(t)

@@ -34,6 +34,10 @@ func BinaryOf(tb testing.TB, commit string) string {
 	return filepath.Join(b.dir, "kgs-old")
 }
 
+// withoutDWARF saves a quarter of the compiler's time, and changes no machine code. It does not apply to dependencies,
+// which the build cache may have with their debug information.
+const withoutDWARF = "-gcflags=github.com/kgs-cluster/kgs/...=-dwarf=false"
+
 // buildCommit builds a commit in a separate clone. It returns a directory with the binary, which outlives the test.
 func buildCommit(tb testing.TB, hash string) (dir string) {
 	tb.Helper()
@@ -43,7 +47,7 @@ func buildCommit(tb testing.TB, hash string) (dir string) {
 
 	dir, err := os.MkdirTemp("", "kgs-bin-")
 	check.NoError(tb, err)
-	build := exec.Command("go", "build", stripped, "-o", filepath.Join(dir, "kgs-old"), "./cmd/kgs")
+	build := exec.Command("go", "build", stripped, withoutDWARF, "-o", filepath.Join(dir, "kgs-old"), "./cmd/kgs")
 	build.Dir = clone
 	if out, err := build.CombinedOutput(); err != nil {
 		os.RemoveAll(dir)
