@@ -21,6 +21,7 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 		peers.MethodPropose:   handle(forwarded.Propose),
 		peers.MethodTake:      handle(forwarded.Take),
 		peers.MethodReadIndex: handle(n.answerReadIndex),
+		peers.MethodFold:      handle(n.answerFold),
 		peers.MethodJoin:      handle(n.changes.Join),
 		peers.MethodRemove:    handle(n.answerRemove),
 		peers.MethodTransfer:  handle(n.answerTransfer),

@@ -59,21 +59,21 @@ func TestPreview(t *testing.T) {
 		}{
 			"plain": {&pb.Link{Url: "https://a.example/x?a=1&b=2"},
 				[]string{">a.example</h1>", ">https://a.example/x?a=1&amp;b=2</code>", `href="plain"`, base + "/plain", "28 May 1999, 20:26 UTC", `datetime="1999-05-28T20:26:40Z"`}},
-			"title and limits": {&pb.Link{Url: "http://a.example", Title: "Näme &c.", ExpiresAt: 1 << 45},
-				[]string{"Näme &amp;c.", "Expires</dt>", " 3084, "}},
+			"an expiry": {&pb.Link{Url: "http://a.example", ExpiresAt: 1 << 45},
+				[]string{"Expires</dt>", " 3084, "}},
 			"limited visits": {&pb.Link{
 				Url:       "http://a.example",
-				Title:     "T",
 				MaxVisits: 3,
 				Visits:    1,
 			}, []string{"Only a visit shows", "Visits left</dt><dd>2<"}},
-			"HTML in the URL and title": {&pb.Link{Url: `https://a.example/"><script>alert(1)</script>`, Title: `"><img src=x onerror=alert(1)>`},
-				[]string{"&lt;script&gt;", "&lt;img src=x"}},
+			"HTML in the URL": {&pb.Link{Url: `https://a.example/"><script>alert(1)</script>`},
+				[]string{"&lt;script&gt;"}},
 			"a host that looks like another": {&pb.Link{Url: "https://ExАmple.org/"}, []string{">xn--exmple-4nf.org</h1>"}},
-			"text that is turned around": {&pb.Link{Url: "https://a.example/\u202egpj.exe\u200d", Title: "\u202egpj.exe\u2069"},
-				[]string{"/%E2%80%AEgpj.exe%E2%80%8D<", `dir="auto">\u202egpj.exe\u2069<`}},
+			"text that is turned around": {&pb.Link{Url: "https://a.example/\u202egpj.exe\u200d"},
+				[]string{"/%E2%80%AEgpj.exe%E2%80%8D<"}},
 		} {
 			row.link.CreatedAt = created
+			row.link.Title = "Recipient"
 			key := strings.ReplaceAll(name, " ", "-")
 			node.add(linksByKey{key: row.link})
 			visits := row.link.Visits
@@ -82,6 +82,7 @@ func TestPreview(t *testing.T) {
 					send(t, s, "GET", path, "", accept).wantPage(200, row.want...).wantHeader("Location", "").wantHeader("X-Kgs-Age", "42")
 				}
 			}
+			check.False(t, strings.Contains(send(t, s, "GET", "/"+key+"+", "").Body.String(), "Recipient"), "the preview shows the title")
 			send(t, s, "HEAD", "/"+key+"+", "").wantStatus(200)
 			wantNoVisit(t, s, node)
 			check.Equal(t, node.stored(key).Visits, visits)

@@ -24,14 +24,14 @@ var (
 
 func newLinksList(f *remote.Flags) *cobra.Command {
 	var query client.LinkQuery
-	var filter client.LinkFilter
-	var tags []string
+	var filter listFilter
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List and search links",
 		Long: `List the links that match all filters. Without --order, the table shows the newest first,
-and JSON is ordered by key. After a restore or an upgrade, the other orders take a while
-with millions of links. Without --domain, the table shows all domains, and JSON only one.
+and JSON is ordered by key, as is a table with --visited. After a restore or an upgrade, the
+other orders take a while with millions of links. Without --domain, the table shows all
+domains, and JSON only one.
 
 Only links in the state active redirect. The others are scheduled, paused, expired or used_up.`,
 		Example: `  kgs links list --tag go
@@ -44,6 +44,12 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		if !s.Out.JSON { // scripts may take the key for the whole name of a link
 			if _, err := spanDomains(ctx, s); err != nil {
+				return err
+			}
+		}
+
+		if query.Visited != nil {
+			if err := waitForVisits(ctx, s); err != nil {
 				return err
 			}
 		}
@@ -72,15 +78,7 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 			return cli.UsageError(cmd, "--order %s: want newest, updated, visits, people or key", query.Order)
 		}
 
-		tags = slices.DeleteFunc(tags, func(tag string) bool { return tag == "" })
-		query.Tags = &tags
-		query.Text = filter.Text
-		query.Search = filter.Search
-		query.Owner = filter.Owner
-		query.NoOwner = filter.NoOwner
-		query.State = filter.State
-		query.CreatedSince = filter.CreatedSince
-		query.CreatedBefore = filter.CreatedBefore
+		filter.applyTo(&query)
 		query.WithPeople = query.Order == client.OrderPeople
 		query.WithVisits = query.WithVisits || query.WithPeople || query.Order == client.OrderVisits
 		return nil
@@ -90,10 +88,9 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 	flags.IntVar(&query.Limit, "limit", 100, "maximum number of links; 'kgs links export' prints all")
 	flags.StringVar(&query.Cursor, "cursor", "", "continue after the previous list, which printed this cursor")
 	flags.StringVar(&query.Order, "order", "", "`ORDER` of the links: newest, updated, visits, people (visits without bots) or key")
-	flags.StringArrayVar(&tags, "tag", nil, "only links with this `TAG`; can be repeated")
 	flags.BoolVar(&query.WithVisits, "visits", false, "show the visits of each link: with bots, unless the order is people")
 	flags.BoolVar(&query.WithTotal, "total", false, "show how many links match")
-	addFilterFlags(f, cmd, &filter)
+	filter.register(f, cmd)
 	cli.CompleteFlag(cmd, "order", cobra.FixedCompletions(linkOrders, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
@@ -120,28 +117,13 @@ func listedElsewhere(query client.LinkQuery) omission {
 	}}
 }
 
-// addFilterFlags adds the filters that lists and bulk actions share. The command must have --tag.
-func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter) {
-	flags := cmd.Flags()
-	flags.StringVar(&into.Text, "query", "", "only links whose key, URL, title or tags contain this text")
-	flags.StringVar(&into.Search, "search", "", "like --query, but `WORDS` in any order, or a short URL")
-	flags.StringVar(&into.Owner, "owner", "", "only links of this owner")
-	flags.BoolVar(&into.NoOwner, "no-owner", false, "only links without an owner, such as those from before tokens were required")
-	flags.StringVar(&into.State, "state", "", "only links in this `STATE`: active, scheduled, paused, expired or used_up")
-	flags.Var((*timeFlag)(&into.CreatedSince), "created-since", "only links created at or after this `TIME`")
-	flags.Var((*timeFlag)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
-
-	cli.CompleteFlag(cmd, "state", cobra.FixedCompletions(linkStates, cobra.ShellCompDirectiveNoFileComp))
-	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))
-}
-
 // noOrderCodes are the error codes with which a list of the newest links can fail although a list by key
 // still works. CodeInvalidRequest means that the cursor comes from a list by key.
 var noOrderCodes = []string{client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
 
 // collectForOutput is collectPages with the default order of the output format.
 func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQuery) (client.LinkPage, error) {
-	if query.Order != "" || s.Out.JSON {
+	if query.Order != "" || s.Out.JSON || query.Visited != nil { // only by key, a node finds visited links directly
 		return collectPages(ctx, s, query)
 	}
 

@@ -42,8 +42,8 @@ func newVisitsShow(f *remote.Flags) *cobra.Command {
 		Short: "Show the visits of a link, a tag or all links",
 		Long: `Show the visits of a link, of the links with a tag, of all links, or to unknown keys.
 
-The cluster keeps 400 days and 192 hours. The table is in the local time zone and leaves out
-bots. JSON and CSV are in UTC and include bots, unless you add --tz and --bots=false.
+The cluster keeps 400 days and 192 hours. The report is in the local time zone and leaves out
+bots, unless you add --tz or --bots. The table of a tag also says how many links were visited.
 
 Countries, referrers, browsers and systems never include bots, and cover whole days in UTC.
 Countries need 'kgs serve --geoip', and cover all time unless you choose a range.`,
@@ -79,11 +79,17 @@ func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format)
 	}
 
 	v.allTime = v.by == byCountry && !slices.ContainsFunc([]string{"last", "since", "before"}, given)
-	v.selected, err = v.query(cmd, format, v.csv || format == cli.FormatJSON || !v.byTime())
+	v.selected, err = v.query(cmd, format, !v.byTime())
 	return err
 }
 
 func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) error {
+	if len(keys) == 0 && !v.unknown { // the other reports never lag
+		if err := waitForVisits(ctx, s); err != nil {
+			return err
+		}
+	}
+
 	report, err := v.read(ctx, s.Client, keys)
 	if err != nil {
 		return err
@@ -91,6 +97,9 @@ func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) 
 
 	if len(keys) == 0 {
 		defer v.elsewhere().note(ctx, s)
+	}
+	if v.tag != "" && !v.csv && !s.Out.JSON {
+		defer noteReach(ctx, s, v.tag)
 	}
 	defer v.note(s, report)
 
@@ -106,6 +115,20 @@ func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) 
 	}
 
 	return cli.Local(err)
+}
+
+// noteReach says how many links with a tag were visited. The report is complete without that, so a failure is only
+// a warning.
+func noteReach(ctx context.Context, s *remote.Session, tag string) {
+	reach, err := s.Reach(ctx, tag)
+	switch {
+	case err != nil:
+		fmt.Fprintf(s.Stderr, "warning: the visited links were not counted: %s\n", display.OneLine(err))
+	case reach.Links == 1:
+		fmt.Fprintf(s.Stderr, "%d of 1 link was visited\n", reach.Visited)
+	default:
+		fmt.Fprintf(s.Stderr, "%s of %s links were visited\n", display.Thousands(reach.Visited), display.Thousands(reach.Links))
+	}
 }
 
 // note tells what the output covers.

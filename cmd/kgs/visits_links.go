@@ -14,12 +14,14 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/visitcsv"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // linkReport is a command that prints links with their visits.
 type linkReport struct {
 	visitFlags
-	selected client.VisitQuery
+	selected  client.VisitQuery
+	withTimes bool // the table has the first and the last visit
 }
 
 type visitedPages = iter.Seq2[client.VisitedLinks, error]
@@ -36,6 +38,9 @@ func (r *linkReport) attach(f *remote.Flags, cmd *cobra.Command, read func(conte
 
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		if _, err := spanDomains(ctx, s); err != nil {
+			return err
+		}
+		if err := waitForVisits(ctx, s); err != nil {
 			return err
 		}
 		return r.print(s, read(ctx, s))
@@ -62,11 +67,19 @@ func newVisitsLinks(f *remote.Flags) *cobra.Command {
 		Use:   "links",
 		Short: "List all links with their visits in a range",
 		Long: `List all links by key, with their visits in a range of days: in the local time zone, without
-bots, and of all domains, unless flags say otherwise. JSON has a line for each page of links.`,
-		Example: "  kgs visits links --last 7 --csv",
+bots, and of all domains, unless flags say otherwise. JSON has a line for each page of links.
+The first and the last visit in the range are rounded down to a quarter of an hour.`,
+		Example: "  kgs visits links --last 7 --csv\n  kgs visits links --tag go --visited",
 	}
-	r := &linkReport{}
+
+	var title *string
+	var visited *bool
+	addRecipientFlags(cmd, &title, &visited)
+
+	r := &linkReport{withTimes: true}
 	r.attach(f, cmd, func(ctx context.Context, s *remote.Session) visitedPages {
+		r.selected.Title = title
+		r.selected.Visited = visited
 		return s.VisitedLinkPages(ctx, r.tag, r.selected)
 	})
 	return cmd
@@ -76,7 +89,10 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 	var last client.VisitedLinks
 	table, header, approximate := display.NewTable(s.Out.W), visitcsv.LinksHeader, 0
 	isTable := !r.csv && !s.Out.JSON
-	if isTable {
+	switch {
+	case isTable && r.withTimes:
+		table.Head("KEY", "VISITS", "ALL TIME", "URL", "TITLE", "FIRST VISIT", "LAST VISIT")
+	case isTable:
 		table.Head("KEY", "VISITS", "ALL TIME", "URL", "TITLE")
 	}
 
@@ -88,7 +104,7 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 		for _, l := range page.Links {
 			approximate += l.Approximate
 			if isTable {
-				table.Row(path.Join(l.Domain, l.Key), l.Visits, l.AllTime, display.Free(l.URL), display.Free(l.Title))
+				table.Row(r.cells(l)...)
 			}
 		}
 
@@ -117,4 +133,12 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 		fmt.Fprintf(s.Stderr, "links with up to %s may be missing; 'kgs visits links' has all\n", display.Plural(last.Unranked, "visit"))
 	}
 	return nil
+}
+
+func (r *linkReport) cells(l client.VisitedLink) []any {
+	cells := []any{path.Join(l.Domain, l.Key), l.Visits, l.AllTime, display.Free(l.URL), display.Free(l.Title)}
+	if r.withTimes {
+		cells = append(cells, timetext.Format(l.FirstVisit, minuteLayout), timetext.Format(l.LastVisit, minuteLayout))
+	}
+	return cells
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
@@ -53,9 +54,9 @@ func (v *visitFlags) register(f *remote.Flags, cmd *cobra.Command, last string) 
 	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 }
 
-// query checks the flags. Without --tz and --bots, the result asks for the local zone and
-// leaves out bots. If plain is true, it uses the defaults of the API instead.
-func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q client.VisitQuery, err error) {
+// query checks the flags. Without --bots, the result leaves out bots. Without --tz, it asks for the
+// local zone, unless inUTC is true.
+func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, inUTC bool) (q client.VisitQuery, err error) {
 	given, zone := cmd.Flags().Changed, time.UTC
 	switch {
 	case given("tag") && v.tag == "":
@@ -64,7 +65,7 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q
 		return q, cli.UsageError(cmd, "--last %d: want 1 or more, and no --since", v.last)
 	case v.csv && format == cli.FormatJSON:
 		return q, cli.UsageError(cmd, "want either --csv or JSON")
-	case v.zone == "local" || !given("tz") && !plain:
+	case v.zone == "local" || !given("tz") && !inUTC:
 		zone = timezone.Local()
 	case given("tz"):
 		if zone, err = timezone.Load(v.zone); err != nil {
@@ -77,24 +78,36 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q
 		q.Zone = zone.String()
 	}
 
+	q.Bots = client.ExcludeBots
 	if v.bots {
 		q.Bots = client.IncludeBots
-	} else if given("bots") || !plain {
-		q.Bots = client.ExcludeBots
 	}
 
 	q.Since, q.Before = v.since.in(zone), v.before.in(zone)
 	return q, nil
 }
 
+// waitForVisits returns once reports include the visits that are in the cluster's log.
+func waitForVisits(ctx context.Context, s *remote.Session) error {
+	err := s.WaitForVisits(ctx)
+	switch {
+	case client.HasCode(err, client.CodeNotFound): // the node runs 0.15.0
+		fmt.Fprintln(s.Stderr, "warning: until all nodes are upgraded, the visits of the last two minutes may be missing")
+	case err != nil:
+		return fmt.Errorf("waiting for the latest visits: %w", err)
+	}
+	return nil
+}
+
+const minuteLayout = "2006-01-02 15:04"
+
 // noteRange says which visits a table has.
 func noteRange(w io.Writer, since, before time.Time, zone string, withoutBots bool) {
-	const layout = "2006-01-02 15:04"
 	bots := "with bots"
 	if withoutBots {
 		bots = "without bots"
 	}
-	fmt.Fprintf(w, "from %s until %s (%s), %s\n", since.Format(layout), before.Format(layout), zone, bots)
+	fmt.Fprintf(w, "from %s until %s (%s), %s\n", since.Format(minuteLayout), before.Format(minuteLayout), zone, bots)
 }
 
 func noteApproximate(w io.Writer, visits int) {

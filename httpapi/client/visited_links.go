@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// VisitedLinks are links with their visits in a range. The latest visits may be missing while
-// the cluster is busy.
+// VisitedLinks are links with their visits in a range.
 type VisitedLinks struct {
 	Links       []VisitedLink `json:"links"`
 	Since       time.Time     `json:"since"`
@@ -20,6 +19,7 @@ type VisitedLinks struct {
 	// a link that it has not seen can have up to this many visits.
 	Unranked   int    `json:"unranked,omitempty"`
 	NextCursor string `json:"next_cursor,omitempty"` // "" on the last page
+	Counted
 }
 
 // VisitedLink is a link with its visits. Visits, Bots and Approximate are as in a VisitReport.
@@ -34,6 +34,9 @@ type VisitedLink struct {
 	Bots        int      `json:"bots"`
 	Approximate int      `json:"approximate,omitempty"`
 	AllTime     int      `json:"all_time"` // has bots if Visits has
+	// FirstVisit and LastVisit are the start of the quarters of an hour with the first and the last of Visits.
+	FirstVisit time.Time `json:"first_visit,omitzero"`
+	LastVisit  time.Time `json:"last_visit,omitzero"`
 }
 
 // TopLinks returns the links with the most visits in a range, among those with a tag, or all
@@ -56,6 +59,7 @@ func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery,
 		pages("", func(cursor string) (page VisitedLinks, next string, err error) {
 			query := q.valuesFor(tag)
 			query.Set("limit", "1000")
+			setFilters(query, q.Title, q.Visited)
 			setNonEmpty(query, "cursor", cursor)
 			page, err = read[VisitedLinks](ctx, c, "/v1/visits/links", query, opts)
 			q.Since = page.Since
@@ -63,6 +67,29 @@ func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery,
 			q.Last = 0 // a new day must not move the range
 			return page, page.NextCursor, err
 		})(yield)
+	}
+}
+
+// Reach says how many of the links with a tag a person has ever visited.
+type Reach struct {
+	Visited int `json:"visited"`
+	Links   int `json:"links"`
+	Counted
+}
+
+// Reach counts the visited links with a tag. The node may read every one of these links, so do not poll it.
+func (c *Client) Reach(ctx context.Context, tag string, opts ...Option) (Reach, error) {
+	patient := func(o *options) { o.hold = batchTimeout }
+	return read[Reach](ctx, c, "/v1/visits/reach", url.Values{"tag": {tag}}, append([]Option{patient}, opts...))
+}
+
+// setFilters sends an empty title too, so that the node refuses it.
+func setFilters(query url.Values, title *string, visited *bool) {
+	if title != nil {
+		query.Set("title", *title)
+	}
+	if visited != nil {
+		query.Set("visited", strconv.FormatBool(*visited))
 	}
 }
 

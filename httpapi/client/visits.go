@@ -36,9 +36,13 @@ type VisitQuery struct {
 	Last     int       // the number of periods; default: 30 days or 24 hours
 	Zone     string    // of the periods: an IANA name such as Asia/Tokyo, or an offset such as +09:00; default: UTC
 	Bots     string    // default: IncludeBots for a VisitReport, and ExcludeBots for VisitedLinks
+
+	// As in LinkQuery. Only [Client.VisitedLinkPages] uses them.
+	Title   *string
+	Visited *bool
 }
 
-// VisitReport are visits over time. Those of the last second may be missing.
+// VisitReport are visits over time.
 type VisitReport struct {
 	Interval string         `json:"interval"`
 	Visits   int            `json:"visits"`  // the sum of Periods
@@ -59,6 +63,7 @@ type VisitReport struct {
 	// raft log's format.)
 	Approximate int          `json:"approximate,omitempty"`
 	Details     VisitDetails `json:"details,omitzero"`
+	Counted
 }
 
 // VisitDetails describe the visits without bots on the days in UTC that overlap with a range.

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/linkfile"
 	"github.com/kgs-cluster/kgs/internal/textfile"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // Kinds are the kinds of details, in the order of a file.
@@ -34,7 +35,7 @@ func Details(d client.VisitDetails, kinds ...string) []byte {
 }
 
 // LinksHeader is the first line of a file of links.
-const LinksHeader = "key,domain,short_url,url,title,tags,visits,bots,approximate,all_time,since,before\n"
+const LinksHeader = "key,domain,short_url,url,title,tags,visits,bots,approximate,all_time,since,before,first_visit,last_visit\n"
 
 // Links returns the lines for a page of links.
 func Links(page client.VisitedLinks) []byte {
@@ -42,7 +43,8 @@ func Links(page client.VisitedLinks) []byte {
 	for i, l := range page.Links {
 		rows[i] = []string{textfile.Inert(l.Key), l.Domain, l.ShortURL, textfile.InertURL(l.URL), textfile.Inert(l.Title), textfile.Inert(linkfile.JoinTags(l.Tags)),
 			strconv.Itoa(l.Visits), strconv.Itoa(l.Bots), strconv.Itoa(l.Approximate), strconv.Itoa(l.AllTime),
-			page.Since.Format(time.RFC3339), page.Before.Format(time.RFC3339)}
+			page.Since.Format(time.RFC3339), page.Before.Format(time.RFC3339),
+			timetext.Format(l.FirstVisit, time.RFC3339), timetext.Format(l.LastVisit, time.RFC3339)}
 	}
 	return encode(rows)
 }

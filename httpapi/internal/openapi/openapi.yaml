@@ -363,7 +363,7 @@ paths:
         follow all links, keep the index of the first page, read all pages in the order `key`, then watch from that index (`GET /v1/watch?after=`). A page
         can be short or empty although more pages follow. On the last page, `next_cursor` is null.
       x-headers: [X-Kgs-Index]
-      parameters: [Order, Limit, PageCursor, Tag, Search, Text, Owner, NoOwner, Changeable, CreatedSince, CreatedBefore, State, Include, ExactKey, AfterCursor, BeforeCursor, Consistency]
+      parameters: [Order, Limit, PageCursor, Tag, Search, Text, ExactTitle, Visited, Owner, NoOwner, Changeable, CreatedSince, CreatedBefore, State, Include, ExactKey, AfterCursor, BeforeCursor, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
         '200':
@@ -780,7 +780,7 @@ paths:
       responses: &visitReport
         '200':
           description: The part of the range that lies within the last 400 days or 192 hours.
-          headers: [Cache-Control, Content-Disposition]
+          headers: [Cache-Control, Content-Disposition, X-Kgs-Counted-Until]
           content:
             application/json:
               schema: VisitReport
@@ -792,6 +792,7 @@ paths:
                 since: "2026-11-24T00:00:00Z"
                 before: "2026-11-26T00:00:00Z"
                 tz: UTC
+                counted_until: "2026-11-25T21:14:17Z"
                 bots: 3
                 details: {since: "2026-11-24T00:00:00Z", before: "2026-11-26T00:00:00Z", visits: 2, countries: [{name: DE, visits: 2}],
                   referrers: [{name: direct, visits: 1}, {name: news.example, visits: 1}], browsers: [{name: Firefox, visits: 2}], systems: [{name: Linux, visits: 2}]}
@@ -811,26 +812,57 @@ paths:
             application/json: &visitedLinks
               schema: VisitedLinks
               example:
-                links: [{key: golang, short_url: "https://s.example/golang", url: "https://go.dev/", tags: [go], visits: 2, bots: 3, all_time: 6}]
+                links: [{key: golang, short_url: "https://s.example/golang", url: "https://go.dev/", tags: [go], visits: 2, bots: 3, all_time: 6,
+                  first_visit: "2026-11-25T09:15:00Z", last_visit: "2026-11-25T20:00:00Z"}]
                 since: "2026-11-24T00:00:00Z"
                 before: "2026-11-26T00:00:00Z"
                 tz: UTC
                 without_bots: true
+                counted_until: "2026-11-25T21:14:17Z"
   /v1/visits/links:
     get:
       tags: [visits]
       operationId: visitedLinks
       summary: List links with their visits in a range
       description: JSON comes in pages, which can be short or empty before the last one. A CSV file has all links.
-      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, Limit, PageCursor, VisitFormat, Consistency]
+      parameters: [VisitTag, ExactTitle, Visited, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, Limit, PageCursor, VisitFormat, Consistency]
       x-codes: [upgrade_pending]
       responses:
         '200':
           description: Links by key, also those without visits.
-          headers: [Cache-Control, Content-Disposition]
+          headers: [Cache-Control, Content-Disposition, X-Kgs-Counted-Until]
           content:
             application/json: *visitedLinks
-            text/csv: {schema: {type: string}, example: "key,domain,short_url,url,title,tags,visits,bots,approximate,all_time,since,before\ngolang,,https://s.example/golang,https://go.dev/,,go,2,3,0,6,2026-11-24T00:00:00Z,2026-11-26T00:00:00Z\n"}
+            text/csv: {schema: {type: string}, example: "key,domain,short_url,url,title,tags,visits,bots,approximate,all_time,since,before,first_visit,last_visit\ngolang,,https://s.example/golang,https://go.dev/,,go,2,3,0,6,2026-11-24T00:00:00Z,2026-11-26T00:00:00Z,2026-11-25T09:15:00Z,2026-11-25T20:00:00Z\n"}
+  /v1/visits/reach:
+    get:
+      tags: [visits]
+      operationId: reach
+      summary: Count the visited links with a tag
+      description: The node may read every link with the tag, so do not poll this route.
+      parameters: [ReachTag, Consistency]
+      x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
+      responses:
+        '200':
+          description: The counts.
+          content:
+            application/json: {schema: Reach, example: {visited: 10212, links: 200000, counted_until: "2026-11-25T21:14:17Z"}}
+  /v1/visits/wait:
+    get:
+      tags: [visits]
+      operationId: waitForVisits
+      summary: Wait until the latest visits are counted
+      description: |
+        A busy cluster counts visits in rounds, a minute apart. This route starts the next round at once, and waits for about a second.
+        Repeat it with `next_cursor` until that is null. Reports and lists then include all visits that were in the log at the first request.
+        After three minutes, the answer is `busy`.
+      parameters: [WaitCursor]
+      x-codes: [disk_full]
+      responses:
+        '200':
+          description: One step of the wait.
+          content:
+            application/json: {schema: WaitStep, example: {next_cursor: null}}
   /v1/visits/unknown:
     get:
       tags: [visits]
@@ -2152,6 +2184,10 @@ components:
     BeforeCursor: {name: before, in: query, description: 'With `after`: only links that precede this cursor of the same order.', schema: {type: string}}
     Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
     NoOwner: {name: no_owner, in: query, description: 'If true, only links without an owner.', schema: {type: boolean}}
+    ExactTitle: {name: title, in: query, description: Only links with exactly this title., schema: {type: string, minLength: 1, maxLength: 512}}
+    Visited: {name: visited, in: query, description: 'If true, only links that a person has ever visited. If false, only the others. For the latest visits, see `GET /v1/visits/wait`.', schema: {type: boolean}}
+    ReachTag: {name: tag, in: query, required: true, description: The tag of the links., schema: {type: string, minLength: 1, maxLength: 64}}
+    WaitCursor: {name: cursor, in: query, description: The `next_cursor` of the previous step., schema: {type: string}}
     Changeable: {name: changeable, in: query, description: 'Only links that the token may change: all for an editor, and its own for a writer.', schema: {type: boolean, enum: [true]}}
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
@@ -2257,6 +2293,7 @@ components:
     Location: {description: The URL of the new resource or of the redirect's target., required: true, schema: {type: string}, example: "https://go.dev/doc/"}
     Cache-Control: {required: true, schema: {type: string}, example: no-store}
     Content-Disposition: {schema: {type: string}, example: 'attachment; filename="kgs.backup"'}
+    X-Kgs-Counted-Until: {description: 'The `counted_until` of a CSV file.', schema: {type: string, format: date-time}, example: "2026-11-25T21:14:17.000Z"}
     X-Accel-Buffering: {schema: {type: string, const: 'no'}}
     Vary: {schema: {type: string}, example: Accept}
     ETag: {required: true, schema: {type: string}, example: '"5c1e"'}
@@ -2790,6 +2827,8 @@ components:
         state: &bulk_state {type: string, enum: *states, description: *state}
         created_since: &bulk_created_since {$ref: '#/components/schemas/Moment', description: Only links created at or after this time.}
         q: &bulk_q {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case, accents and escapes.'}
+        title: &bulk_title {type: string, minLength: 1, maxLength: 512, description: Only links with exactly this title.}
+        visited: &bulk_visited {type: boolean, description: 'If true, only links that a person has ever visited. If false, only the others. The first steps wait for the latest visits, like `GET /v1/visits/wait`.'}
         owner: &bulk_owner {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
         no_owner: &bulk_no_owner {type: boolean, description: 'If true, only links without an owner. Not with `owner`.'}
         created_before: &bulk_created_before {$ref: '#/components/schemas/Moment', description: Only links created before this time.}
@@ -2815,6 +2854,8 @@ components:
         state: *bulk_state
         created_since: *bulk_created_since
         q: *bulk_q
+        title: *bulk_title
+        visited: *bulk_visited
         owner: *bulk_owner
         no_owner: *bulk_no_owner
         created_before: *bulk_created_before
@@ -2837,6 +2878,8 @@ components:
         state: *bulk_state
         created_since: *bulk_created_since
         q: *bulk_q
+        title: *bulk_title
+        visited: *bulk_visited
         owner: *bulk_owner
         no_owner: *bulk_no_owner
         created_before: *bulk_created_before
@@ -2940,6 +2983,16 @@ components:
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
         countries: &visitCountries {type: array, items: Name, description: 'Codes of ISO 3166-1 and `unknown`, most frequent first, without bots. There are none until a node with `--geoip` has found a country.'}
+        counted_until: &countedUntil {type: string, format: date-time, description: 'All visits that reached the log before this time are included. Unless `lagging` is true, it is the time of the read.'}
+    Reach:
+      type: object
+      required: [visited, links]
+      properties:
+        visited: {type: integer, format: int64, description: The links that a person has ever visited.}
+        links: {type: integer, format: int64}
+        counted_until: *countedUntil
+        lagging: &lagging {type: boolean, description: 'True if later visits wait to be counted; see `GET /v1/visits/wait`.'}
+    WaitStep: {type: object, required: [next_cursor], properties: {next_cursor: {$ref: '#/components/schemas/Cursor'}}}
     VisitReport:
       type: object
       required: [interval, visits, periods, all_time, since, before, tz, bots, details]
@@ -2955,6 +3008,8 @@ components:
         without_bots: {type: boolean}
         approximate: &approximateVisits {type: integer, format: int64, description: 'Visits that an older release counted, and that may belong to another period or range, or may be bots despite `without_bots`.'}
         details: {$ref: '#/components/schemas/VisitDetails'}
+        counted_until: *countedUntil
+        lagging: *lagging
     VisitDetails:
       type: object
       description: The visits without bots on the days in UTC that overlap with the range. Each list has the most frequent name first, and is empty or adds up to `visits`.
@@ -2983,6 +3038,8 @@ components:
         without_bots: {type: boolean}
         unranked: {type: integer, format: int64, description: The search for top links has run out of time. A link that it has not seen can have up to this many visits.}
         next_cursor: {type: string, description: Absent on the last page.}
+        counted_until: *countedUntil
+        lagging: *lagging
     VisitedLink:
       type: object
       required: [key, short_url, url, visits, bots, all_time]
@@ -2997,6 +3054,8 @@ components:
         bots: *visitBots
         approximate: *approximateVisits
         all_time: {type: integer, format: int64, description: 'Like `visits`, for all time.'}
+        first_visit: {type: string, format: date-time, description: 'The start of the quarter of an hour with the first of `visits`. Absent if there are none.'}
+        last_visit: {type: string, format: date-time, description: The same for the last.}
     PeriodVisits: {type: object, required: [start, visits], properties: {start: {type: string, format: date-time}, visits: {type: integer, format: int64}}}
     VisitTotals:
       type: object

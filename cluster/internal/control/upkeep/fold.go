@@ -2,8 +2,11 @@ package upkeep
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cancelable"
@@ -31,9 +34,15 @@ const (
 func (t *Tasks) FoldVisits(ctx context.Context) {
 	var r round
 	var links uint32
+	defer t.folds.isDiskFull.Store(false)
+
 	for ctx.Err() == nil {
 		start := time.Now()
+		isAwaited := t.folds.isAwaited.Swap(false)
 		journal, err := t.Machine.VisitJournal()
+		if isAwaited {
+			r.started = time.Time{} // the next round is overdue
+		}
 		if err != nil || !r.isDue(journal, start) {
 			cancelable.Sleep(ctx, foldTick)
 			continue
@@ -46,12 +55,30 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 			fold.Links *= 2
 		}
 
-		if t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: fold}}) != nil {
+		err = t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: fold}})
+		t.folds.isDiskFull.Store(errors.Is(err, failure.ErrDiskFull))
+		if err != nil {
 			cancelable.Sleep(ctx, foldTick)
 		} else if !urgent {
 			cancelable.Sleep(ctx, min(time.Since(start), time.Second)) // leave half of the time to other writes
 		}
 	}
+}
+
+// foldSignals connect FoldVisits with those who wait for it.
+type foldSignals struct {
+	isAwaited  atomic.Bool
+	isDiskFull atomic.Bool // the last fold has failed for that reason
+}
+
+// HurryFolds makes FoldVisits start its next round within a foldTick. It returns failure.ErrDiskFull if the folds
+// fail for lack of space, so that waiting is useless.
+func (t *Tasks) HurryFolds() error {
+	t.folds.isAwaited.Store(true)
+	if t.folds.isDiskFull.Load() {
+		return failure.ErrDiskFull
+	}
+	return nil
 }
 
 // round folds the rows that the journal had at its start. The zero value starts at once, so

@@ -26,6 +26,8 @@ type Tasks struct {
 	Members    Members
 	Machine    *fsm.Machine
 	Now        func() time.Time
+
+	folds foldSignals
 }
 
 // Propose applies a command of the leader itself, except during a transfer or a restore.

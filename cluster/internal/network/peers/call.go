@@ -30,6 +30,9 @@ const (
 	MethodBurn
 )
 
+// MethodFold asks the leader to fold the journal of visits now.
+const MethodFold rpc.Method = 20
+
 // StatusTimeout limits a request for a node's status. The timeout is short, because a member that does not answer
 // delays each leadership transfer and each report of the cluster's status by this long. If connecting takes longer,
 // the dial continues in the background, and the next request uses the connection.

@@ -34,6 +34,7 @@ type LinkFilter struct {
 	Keys  []string // one of these keys
 	Tags  []string // all of these tags, each as it is or in the spelling of new tags
 	Texts []string // each of these in the key, URL, title or a tag, ignoring case, accents and escapes
+	Title string   // the whole title, exactly
 	Owner string
 	// NoOwner selects the links without an owner. No index lists them.
 	NoOwner bool
@@ -43,12 +44,15 @@ type LinkFilter struct {
 
 	CreatedSince, CreatedBefore int64
 
+	// Visited says whether a person has ever visited the link. The visits in the journal do not count yet.
+	Visited *bool
+
 	State     LinkState
 	Unexpired bool  // any state but Expired
 	Now       int64 // the time for State and Unexpired
 }
 
-// Matches reports whether the filter selects a link.
+// Matches reports whether the filter selects a link. It ignores Visited.
 func (f LinkFilter) Matches(id string, link *pb.Link) bool {
 	_, key := schema.SplitID(id)
 	for _, s := range f.searches() {
@@ -60,9 +64,10 @@ func (f LinkFilter) Matches(id string, link *pb.Link) bool {
 	return (len(f.Keys) == 0 || slices.Contains(f.Keys, id)) && schema.InDomain(id, f.Domain) && f.accepts(link)
 }
 
-// accepts checks all conditions but Keys, Texts and Domain.
+// accepts checks all conditions but Keys, Texts, Domain and Visited.
 func (f *LinkFilter) accepts(link *pb.Link) bool {
 	return (f.Owner == "" || link.Owner == f.Owner) &&
+		(f.Title == "" || link.Title == f.Title) &&
 		(!f.NoOwner || link.Owner == "") &&
 		(f.CreatedSince == 0 || link.CreatedAt >= f.CreatedSince) &&
 		(f.CreatedBefore == 0 || link.CreatedAt < f.CreatedBefore) &&
@@ -74,7 +79,8 @@ func (f *LinkFilter) accepts(link *pb.Link) bool {
 // Conditions returns the number of conditions.
 func (f LinkFilter) Conditions() int {
 	n := len(f.Tags) + len(f.Texts)
-	for _, set := range []bool{len(f.Keys) > 0, f.Owner != "", f.NoOwner, f.CreatedSince != 0, f.CreatedBefore != 0, f.State != 0, f.Unexpired} {
+	for _, set := range []bool{len(f.Keys) > 0, f.Owner != "", f.NoOwner, f.CreatedSince != 0, f.CreatedBefore != 0, f.State != 0, f.Unexpired,
+		f.Title != "", f.Visited != nil} {
 		if set {
 			n++
 		}
@@ -95,21 +101,30 @@ func (f *LinkFilter) searches() []linkSearch {
 }
 
 // match returns the link in a row, or nil if it is deleted or the filter does not select it.
-func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error) {
-	if l.Domain != "" && !schema.InDomain(string(key), l.Domain) {
+func (l *listing) match(id, row []byte) (link *pb.Link, deleted bool, err error) {
+	if l.Domain != "" && !schema.InDomain(string(id), l.Domain) {
 		return nil, false, nil
 	}
 
-	key = key[bytes.IndexByte(key, '/')+1:] // without the domain
+	key := id[bytes.IndexByte(id, '/')+1:] // without the domain
 	for i := range l.texts {
 		if deleted, found, err := l.texts[i].check(key, row); !found {
 			return nil, deleted, err
 		}
 	}
+	if l.Title != "" && !bytes.Contains(row, []byte(l.Title)) { // much faster than decoding
+		return nil, false, nil
+	}
 
 	link = &pb.Link{}
 	if err := codec.DecodeLink(row, link); err != nil || !l.accepts(link) {
 		return nil, false, err
+	}
+
+	if l.Visited != nil {
+		if visits, err := l.visits(string(id)); err != nil || (visits.People() > 0) != *l.Visited {
+			return nil, false, err
+		}
 	}
 	return link, false, nil
 }

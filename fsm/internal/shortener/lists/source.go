@@ -73,16 +73,19 @@ type source struct {
 	index index
 	name  string  // of the owner or tag
 	rest  *source // of a revised list
+
+	isVisited bool // only the links that people have visited, by key
 }
 
 // chooseSource returns the list of the query's rarest tag, else that of its owner, else that of
-// all links.
+// all links. A query for visited links by key reads only those, unless its tag is rare.
 func (l *listing) chooseSource() (source, error) {
 	s := source{index: index(l.Order)}
 	if l.Order == ByPeople { // it came after command set 9
 		s.index |= revised
 	}
 
+	fewest := uint64(math.MaxUint64)
 	tags, err := l.listedTags()
 	switch {
 	case err != nil || len(l.Keys) > 0:
@@ -90,7 +93,6 @@ func (l *listing) chooseSource() (source, error) {
 	case len(tags) > 0:
 		s.index |= ofTag
 		counts, _ := l.current(tagCounts.in(l.Domain)) // without the counts, the first tag wins
-		fewest := uint64(math.MaxUint64)
 		for _, tag := range tags {
 			count, err := l.tagCount(counts, l.Domain, tag)
 			if err != nil {
@@ -106,6 +108,8 @@ func (l *listing) chooseSource() (source, error) {
 
 	if l.Order != ByKey {
 		s.index = s.index.in(l.Domain)
+	} else if l.Visited != nil && *l.Visited && fewest > maxCounted {
+		return source{isVisited: true}, nil
 	}
 
 	s, err = l.open(s.index, s.name)
@@ -252,6 +256,9 @@ func (l *listing) eachInDomain(s source, from string, visit candidate) error {
 // eachFrom visits the candidates from a position on. It stops before the position end, unless
 // that is "".
 func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
+	if s.isVisited {
+		return l.eachVisitedByPeople(from, end, visit)
+	}
 	if s.index == ofAll {
 		return l.Scan(store.Links, []byte(from), []byte(end), func(key, row []byte) bool {
 			return visit(key, key, row)

@@ -29,7 +29,7 @@ func (l *listing) total(s source) (total uint64, exact bool, err error) {
 		}
 	}
 
-	if s.index.scope() == ofAll && l.CreatedSince == 0 && l.CreatedBefore == 0 {
+	if s.index.scope() == ofAll && !s.isVisited && l.CreatedSince == 0 && l.CreatedBefore == 0 {
 		s = source{} // has the same links, and needs no lookups
 	}
 

@@ -29,6 +29,8 @@ func ReportSum(db *store.DB, domain, tag string, span visittable.Range) (visitta
 type VisitsQuery struct {
 	visittable.Range
 	Domain, Tag string // "" is no condition
+	Title       string // as in LinkFilter
+	Visited     *bool  // as in LinkFilter
 	Limit       int
 	// Top selects the links with the most visits in the range. Otherwise all links follow each
 	// other by key, from After on.
@@ -51,6 +53,7 @@ type VisitsPage struct {
 	// Unranked is 0 if the top links are certain. Otherwise the search was stopped, and this is
 	// the most visits that one of the remaining links can have.
 	Unranked uint64
+	Unfolded int64 // see visittable.Report
 }
 
 // ReadVisits returns a page of links, each with its visits in a time range. The counts lack the most recent
@@ -65,6 +68,8 @@ func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 
 	l := &listing{Query: Query{LinkFilter: LinkFilter{Domain: r.narrowDomain(q.Domain)}}, reader: r}
 	l.texts = l.searches()
+	l.Title = q.Title
+	l.Visited = q.Visited
 	if q.Tag != "" {
 		l.Tags = []string{q.Tag}
 	}
@@ -78,7 +83,12 @@ func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 	if err != nil {
 		return VisitsPage{}, err
 	}
-	return read(s, q, visittable.NewLinkCounter(r.Reader, q.Range))
+
+	page, err := read(s, q, visittable.NewLinkCounter(r.Reader, q.Range))
+	if err == nil {
+		page.Unfolded, err = visittable.UnfoldedSince(r)
+	}
+	return page, err
 }
 
 func (l *listing) countByKey(s source, q VisitsQuery, counter *visittable.LinkCounter) (page VisitsPage, err error) {

@@ -13,6 +13,9 @@ import (
 type LinkCount struct {
 	InRange, AllTime Count
 	Approximate      uint64 // as in Report
+	// First and Last are the start of the quarters of an hour with the first and the last visit in the range, in
+	// Unix seconds, or 0. For visits from before command set 11, they are the start of an hour or a day.
+	First, Last int64
 }
 
 // LinkCounter counts the visits of one link after the other in the same range.
@@ -67,12 +70,13 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 	clear(to.days)
 	clear(to.hours)
 	to.report.Periods[0], to.report.Approximate = Count{}, 0
+	to.earliest, to.latest = 0, 0
 	if n := len(row.Days); n > 0 && row.Days[n-1] >= to.first {
 		err = ofLinks.Read(c.from, link, row.Timeline, to.first, to.last, to.count)
 	}
 
 	report := to.finish(row)
-	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
+	return LinkCount{report.Periods[0], own.total, report.Approximate, to.earliest, to.latest}, err
 }
 
 // MayReach is a quick filter for links with few visits. row is an encoded row of link_visits. MayReach returns

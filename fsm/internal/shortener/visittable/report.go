@@ -1,6 +1,7 @@
 package visittable
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/timeline"
@@ -46,6 +47,9 @@ type Report struct {
 	// bots. So with Range.WithoutBots, Approximate includes the old visits that may be from bots.
 	Approximate uint64
 	Details     Details
+	// Unfolded is the time, in Unix milliseconds, from which on the report may lack visits that are in the log,
+	// because they wait in the journal. It is 0 if the report lacks none.
+	Unfolded int64
 }
 
 // Details breaks down visits by country, referrer, browser and operating system. It leaves out bots, and covers
@@ -71,6 +75,8 @@ type reporter struct {
 	// The visits in the timelines. A row has these too, and those from before command set 11.
 	days, hours map[uint32]uint64
 	bytes       int // of the timelines
+
+	earliest, latest int64 // see LinkCount
 }
 
 func newReporter(span Range) *reporter {
@@ -116,11 +122,19 @@ func (r *reporter) count(t timeline.Timeline) {
 				if bot {
 					r.report.Periods[i].Bots += count
 				}
+				if count > 0 && !(bot && r.WithoutBots) {
+					r.noteVisit(int64(quarter) * quarterLength)
+				}
 			}
 		})
 
 		r.days[day] += total
 	}
+}
+
+func (r *reporter) noteVisit(at int64) {
+	r.earliest = min(cmp.Or(r.earliest, at), at)
+	r.latest = max(r.latest, at)
 }
 
 // describe adds a timeline to the periods and the details.
@@ -179,6 +193,7 @@ func (r *reporter) place(start, end int64, count uint64) {
 		shared = min(end, r.Edges[i+1]) - max(start, r.Edges[i])
 		if 2*shared >= end-start {
 			r.report.Periods[i].Visits += count
+			r.noteVisit(max(start, r.Edges[0]))
 		}
 	}
 

@@ -78,5 +78,8 @@ func ReportSum(r *store.Reader, domain, tag string, span Range) (Report, error) 
 		to.finish(sum)
 		return nil
 	}))
+	if err == nil {
+		to.report.Unfolded, err = UnfoldedSince(r)
+	}
 	return to.report, err
 }

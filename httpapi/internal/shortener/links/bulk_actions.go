@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/visitreports"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -59,8 +60,8 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.Field) (_ bulkRequest, err error) {
 	var f filterFields
 	var keys []string
-	var tag *string
-	var expired *bool
+	var tag, title *string
+	var expired, visited *bool
 	var all bool
 	err = r.decode(c, append(more,
 		strictjson.Strings("keys", &keys).AtMost(request.MaxPage),
@@ -68,6 +69,8 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 		strictjson.Strings("tags", &f.tags).AtMost(linkjson.MaxTags),
 		strictjson.String("q", &f.text),
 		strictjson.String("search", &f.search),
+		strictjson.String("title", &title),
+		strictjson.Bool("visited", &visited),
 		strictjson.String("owner", &f.owner),
 		strictjson.Bool("no_owner", &f.noOwner),
 		strictjson.String("created_since", &f.since),
@@ -91,6 +94,11 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 		return r, err
 	}
 
+	if r.filter.Title, err = linkjson.FilterTitle(title); err != nil {
+		return r, err
+	}
+
+	r.filter.Visited = visited
 	r.filter.Unexpired = expired != nil && !*expired
 	if strictjson.Value(expired) {
 		r.filter.State = fsm.Expired
@@ -99,7 +107,7 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 		return r, err
 	}
 	if all != (r.filter.Conditions() == 0) && (all || r.concerns == nil) {
-		return r, problem.Invalidf(`give either a filter (keys, tag, tags, q, search, owner, no_owner, created_since, created_before, state, expired) or "all": true`)
+		return r, problem.Invalidf(`give either a filter (keys, tag, tags, q, search, title, visited, owner, no_owner, created_since, created_before, state, expired) or "all": true`)
 	}
 
 	return r, nil
@@ -112,6 +120,11 @@ func (r *bulkRequest) decode(c echo.Context, more ...strictjson.Field) error {
 	if err != nil {
 		return err
 	}
+	if visitreports.IsWaitCursor(cursor) {
+		r.waiting = cursor
+		return nil
+	}
+
 	cursor, r.cleaned = strings.CutPrefix(cursor, cleanedPrefix)
 	r.after, err = decodeListCursor(fsm.ByKey, cursor)
 	return err

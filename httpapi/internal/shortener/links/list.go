@@ -136,6 +136,9 @@ func (h *Handler) readListQuery(r *http.Request, domain string) (q fsm.ListQuery
 	if q.LinkFilter, err = h.linkFilter(filterParams(query), r); err != nil {
 		return q, err
 	}
+	if q.Title, q.Visited, err = linkjson.FilterParams(query); err != nil {
+		return q, err
+	}
 	q.Domain = domain
 
 	err = cmp.Or(h.readKey(query, &q), readWindow(query, &q))

@@ -56,14 +56,15 @@ func acceptsPage(header http.Header) bool {
 		request.PrefersPage(header)
 }
 
+// previewPage lacks the title, which is private: it may name the recipient of a personal link.
 type previewPage struct {
-	Key, Short          string // Key is the URL of the button, relative to the page
-	Referrer            string // as in passwordForm
-	Host, Target, Title string // "" if visits are limited: a preview is no visit
-	Varies              bool   // the link has redirect rules
-	Created             time.Time
-	Expires             *time.Time
-	Visits              uint64 // remaining; 0: no limit
+	Key, Short   string // Key is the URL of the button, relative to the page
+	Referrer     string // as in passwordForm
+	Host, Target string // "" if visits are limited: a preview is no visit
+	Varies       bool   // the link has redirect rules
+	Created      time.Time
+	Expires      *time.Time
+	Visits       uint64 // remaining; 0: no limit
 }
 
 // preview is GET /{key}+: a page that shows the target, unless visits are limited. Its button
@@ -121,7 +122,7 @@ func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
 		Created: time.UnixMilli(link.CreatedAt).UTC(),
 	}
 	if link.MaxVisits == 0 {
-		p.Target, p.Title, p.Varies = legible(to), escapeBidi(link.Title), len(link.Rules) > 0
+		p.Target, p.Varies = legible(to), len(link.Rules) > 0
 		// Shown as a browser reads it, so a look-alike of a well-known name appears as xn--.
 		if target, err := weburl.ParseTarget(to); err == nil {
 			p.Host = target.Host
@@ -147,13 +148,6 @@ func legible(raw string) string {
 	}
 	return b.String()
 }
-
-// escapeBidi escapes the control characters that change the direction of text.
-func escapeBidi(text string) string {
-	return bidiControls.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
-}
-
-var bidiControls = regexp.MustCompile(`[\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
 // pageTexts replace the details of a problem on its page. They never repeat the URL, because
 // its author could use it to mislead readers.

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
@@ -45,6 +46,28 @@ func (h *Handler) TopLinks(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, h.linksJSON(c, q, page))
 }
 
+// Reach is GET /v1/visits/reach.
+func (h *Handler) Reach(ctx context.Context, c echo.Context) error {
+	tag, err := readTag(c.QueryParams())
+	if err != nil {
+		return err
+	}
+	if tag == "" {
+		return problem.Field("tag").Invalidf("name the tag whose links to count")
+	}
+
+	readAt := h.readTime(c)
+	reach, err := h.Node.Reach(ctx, request.Level(c), access.Domain(c), tag)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, client.Reach{
+		Visited: int(reach.Visited),
+		Links:   int(reach.Links),
+		Counted: counted(readAt, reach.Unfolded),
+	})
+}
+
 // VisitedLinks is GET /v1/visits/links.
 func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 	q, links, err := h.readLinksQuery(c)
@@ -67,6 +90,7 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 		return respond.JSON(c, http.StatusOK, h.linksJSON(c, q, page))
 	}
 
+	markCounted(c, counted(q.readAt, page.Unfolded))
 	respond.Attach(c, respond.TypeCSV, "visits-by-link.csv")
 	if c.Request().Method == http.MethodHead {
 		return c.NoContent(http.StatusOK)
@@ -107,6 +131,10 @@ func (h *Handler) readLinksQuery(c echo.Context) (q visitQuery, links fsm.Visite
 		return q, links, err
 	}
 	links = fsm.VisitedQuery{Range: q.span(q.since(), q.before()), Domain: access.Domain(c), Tag: q.tag}
+	q.readAt = h.readTime(c)
+	if links.Title, links.Visited, err = linkjson.FilterParams(c.QueryParams()); err != nil {
+		return q, links, err
+	}
 	if links.Limit, err = request.PageLimit(c.QueryParams()); err != nil {
 		return q, links, err
 	}
@@ -123,6 +151,7 @@ func (h *Handler) linksJSON(c echo.Context, q visitQuery, page fsm.VisitedLinks)
 		WithoutBots: q.withoutBots,
 		Unranked:    int(page.Unranked),
 		NextCursor:  strictjson.Value(request.NewCursor(page.Next)),
+		Counted:     counted(q.readAt, page.Unfolded),
 	}
 
 	for i, l := range page.Links {
@@ -138,6 +167,10 @@ func (h *Handler) linksJSON(c echo.Context, q visitQuery, page fsm.VisitedLinks)
 			Bots:        int(l.InRange.Bots),
 			Approximate: int(l.Approximate),
 			AllTime:     q.counted(l.AllTime),
+		}
+		if l.First != 0 {
+			answer.Links[i].FirstVisit = time.Unix(l.First, 0).In(q.now.Location())
+			answer.Links[i].LastVisit = time.Unix(l.Last, 0).In(q.now.Location())
 		}
 	}
 

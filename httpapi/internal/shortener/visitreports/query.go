@@ -63,6 +63,8 @@ type visitQuery struct {
 	edges       []time.Time // the start of each period, and the end of the last
 	withoutBots bool
 	table       string // of a CSV file; "" for JSON
+
+	readAt time.Time // of a list of links; see readTime
 }
 
 var choices = [][]string{{"interval", client.ByDay, client.ByHour}, {"format", "json", "csv"},

@@ -44,6 +44,7 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 	}
 
 	of.VisitRange, of.Tag = q.span(q.edges...), q.tag
+	readAt := h.readTime(c)
 	counts, err := h.Node.ReportVisits(ctx, request.Level(c), of)
 	if err != nil {
 		return err
@@ -55,7 +56,13 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 		counts.Details.Systems = nil
 	}
 
-	switch report := q.reportJSON(counts); q.table {
+	report := q.reportJSON(counts)
+	report.Counted = counted(readAt, counts.Unfolded)
+	if q.table != "" {
+		markCounted(c, report.Counted)
+	}
+
+	switch q.table {
 	case "periods":
 		return sendCSV(c, "visits-by-"+q.interval.name, report.PeriodsCSV())
 	case "countries":

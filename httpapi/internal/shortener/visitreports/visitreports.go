@@ -24,7 +24,9 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
-	Now() time.Time // the time by which links expire; this machine's clock may be wrong
+	Journal
+	Age() (age time.Duration, leading bool)
+	Reach(ctx context.Context, l cluster.Level, domain, tag string) (fsm.Reach, error)
 	ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error)
 	VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error)
 	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *pb.IdempotencyKey) (uint64, cluster.Outcome)
@@ -49,6 +51,7 @@ type statsJSON struct {
 	Browsers  []client.NamedVisits `json:"browsers"`
 	Systems   []client.NamedVisits `json:"systems"`
 	Countries []client.NamedVisits `json:"countries,omitempty"`
+	client.Counted
 }
 
 // LinkSummary is GET /v1/links/{key}/stats.
@@ -58,6 +61,7 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
+	readAt := h.readTime(c)
 	key, v, err := h.Node.Visits(ctx, request.Level(c), key)
 	if err != nil {
 		return err
@@ -71,6 +75,7 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 		Browsers:  namesJSON(v.GetBrowsers()),
 		Systems:   namesJSON(v.GetSystems()),
 		Countries: countriesJSON(v),
+		Counted:   counted(readAt, 0),
 	}
 
 	stats.Domain, stats.Key = fsm.SplitID(key)

@@ -7,6 +7,7 @@ import { count, plural } from "./format.js";
 import { readAll } from "./link-pages.js";
 import { toast } from "./notify.js";
 import { download, downloadCSV } from "./save.js";
+import { waitForVisits } from "./visits-wait.js";
 
 const mostLinks = 1_000_000; // the browser holds the file until it is complete
 
@@ -45,6 +46,9 @@ export function exportLinks(filter, amount) {
 async function write(filter, format, { signal, report, finish }) {
   await learnDomains({ signal }); // one may be new
   const { save, header, line } = formats(allColumns(hasOtherDomains()))[format];
+  const uncounted = await waitForVisits({ signal, report }).catch((error) => error); // the links matter more than their visits
+  signal.throwIfAborted();
+
   const parts = [header];
   let read = 0;
   let withoutHash = 0;
@@ -57,6 +61,10 @@ async function write(filter, format, { signal, report, finish }) {
   }
 
   save(`links.${format}`, parts);
-  if (withoutHash) return finish(`Exported ${plural(read, "link")}. An import will refuse the ${count(withoutHash)} whose password only the owner, an editor or an admin can export.`);
+  const caveats = [
+    uncounted && `Their visits may be short: ${uncounted.message}`,
+    withoutHash && `An import will refuse the ${count(withoutHash)} whose password only the owner, an editor or an admin can export.`,
+  ].filter(Boolean);
+  if (caveats.length > 0) return finish(`Exported ${plural(read, "link")}. ${caveats.join(" ")}`);
   toast(`Exported ${plural(read, "link")}`);
 }

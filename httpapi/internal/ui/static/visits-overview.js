@@ -12,6 +12,7 @@ import { rangeQuery } from "./visits-range.js";
 
 const state = { params: null, visits: null, error: null }; // visits has the parameters that it was read for
 let ranking = { due: 0 }; // the top links, and when to read them again
+let counted = {}; // the reach of a tag, and the parameters that it was read for
 
 const given = (params) => Object.fromEntries(Object.entries(params).filter(([, value]) => value));
 const change = (params) => replace(hashOf("visits", given({ ...Object.fromEntries(state.params), ...params })));
@@ -57,13 +58,22 @@ async function topLinks(query, options) {
   return top;
 }
 
+// readReach may read every link of a tag, so updates in the background keep its answer. The report works without it.
+async function readReach(links, params, options) {
+  if (!links.tag) return null;
+  if (options.background && counted.params === params) return counted.reach;
+  const reach = await get(withParams("v1/visits/reach", { ...links, ...scope(links.domain), ...readLevel() }), { ...options, slow: true }).catch(() => null);
+  counted = { params, reach };
+  return reach;
+}
+
 async function read(unknown, links, params, options) {
   const query = { ...links, ...scope(links.domain), ...rangeQuery(params), ...readLevel() };
   const path = (more) => withParams(unknown ? "v1/visits/unknown" : "v1/visits", { ...query, ...more });
-  const [report, top] = await Promise.all([get(path(), options), unknown ? null : topLinks(query, options)]);
+  const [report, top, reach] = await Promise.all([get(path(), options), unknown ? null : topLinks(query, options), readReach(links, params, options)]);
   const linksCSV = !unknown && withParams("v1/visits/links", { ...query, format: "csv" });
   const which = `${links.domain ? ` of ${hostNamed(links.domain)}` : ""}${links.tag ? ` tagged ${links.tag}` : ""}`;
   const title = unknown ? `Unknown keys${which}` : which ? `Links${which}` : "All links";
   const name = unknown ? "unknown" : links.tag ?? links.domain ?? "all";
-  return { visits: { report, top, path, linksCSV, title, name, params } };
+  return { visits: { report, top, reach, path, linksCSV, title, name, params } };
 }

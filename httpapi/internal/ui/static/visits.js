@@ -9,9 +9,11 @@ import { refresh } from "./router.js";
 import { downloadCSV } from "./save.js";
 import { chart, periodName, wallTime } from "./visits-chart.js";
 import { drawRange, rangeOf } from "./visits-range.js";
+import { waitForVisits } from "./visits-wait.js";
 
 const regions = new Intl.DisplayNames("en", { type: "region" });
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
+const clockFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
 const specialNames = new Map([["unknown", "Unknown"], ["direct", "Direct"], ["other", "Other"]]);
 const expanded = new Set(); // the lists that show all names
 let allTime = false; // the lists of details ignore the range
@@ -26,6 +28,7 @@ const sum = (list) => list.reduce((n, { visits }) => n + visits, 0);
 //   path      returns the request of the report, with further parameters
 //   stats     of a single link
 //   top       the top links, if there are several
+//   reach     of a tag: how many of its links were visited
 //   linksCSV  the request for a file of all these links
 export function drawVisits(parent, view, params, choose) {
   const { report, stats } = view;
@@ -39,6 +42,8 @@ export function drawVisits(parent, view, params, choose) {
     fact(range.bots ? "Bots, included" : "Bots, left out", count(report.bots)),
     stats ? fact("Last visit", lastVisit(stats))
       : fact(range.hourly ? "Most in an hour" : "Most in a day", count(Math.max(...periods.map(({ visits }) => visits)))));
+  put($("visit-reach"), view.reach ? `${count(view.reach.visited)} of ${plural(view.reach.links, "link")} ${view.reach.links === 1 ? "was" : "were"} visited.` : "");
+  put($("visit-lag"), report.lagging ? `Counted until ${clockFormat.format(Date.parse(report.counted_until))}. Later visits are still being counted.` : "");
   render($("chart"), chart(periods, range.hourly, report.tz));
   put($("visit-caveat"), report.approximate
     ? `Approximate: ${plural(report.approximate, "visit")} from before the upgrade, which kgs only knows by day or hour in UTC, with their bots.` : "");
@@ -96,10 +101,11 @@ const file = { ...json, read: (response) => response.blob(), patience: 600_000 }
 
 // files returns the menu of downloads, which come from the API.
 function files({ name, report, path, linksCSV }) {
+  const wait = async () => linksCSV && waitForVisits(); // the reports of one link and of unknown keys never lag
   const item = (text, ending, request) => ({
     text,
     symbol: "download",
-    run: () => get(request, { format: file }).then((blob) => downloadCSV(`visits-${name}-${ending}.csv`, [blob]), (error) => toast(`Not downloaded: ${error.message}`)),
+    run: () => wait().then(() => get(request, { format: file })).then((blob) => downloadCSV(`visits-${name}-${ending}.csv`, [blob]), (error) => toast(`Not downloaded: ${error.message}`)),
   });
   return [
     item(`Visits by ${report.interval}`, `by-${report.interval}`, path({ format: "csv" })),

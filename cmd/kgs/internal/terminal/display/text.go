@@ -40,6 +40,14 @@ func Plural[N int | int64 | uint32 | uint64](n N, one string) string {
 	return fmt.Sprintf("%d %ss", n, one)
 }
 
+// Thousands writes a count as 10,212.
+func Thousands(n int) string {
+	if n < 1000 {
+		return fmt.Sprint(n)
+	}
+	return fmt.Sprintf("%s,%03d", Thousands(n/1000), n%1000)
+}
+
 // Enumerate joins names for a sentence: "n1", "n1 and n2", or "n1, n2 and n3".
 func Enumerate(names []string) string {
 	if len(names) < 2 {
