@@ -29,7 +29,7 @@ const (
 	maxReceipt       = 12_000
 	maxReturnBody    = 16 << 20
 	maxEmptyPages    = 10
-	bulkEntry        = 64
+	bulkEntry        = 512
 	bulkTries        = 4
 	maxStreams       = 64
 	maxClientStreams = 32

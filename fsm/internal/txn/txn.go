@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -82,8 +83,17 @@ func (tx *Txn) Decode(value []byte, row proto.Message) bool {
 
 // Link returns a link, or nil if there is none or it is deleted.
 func (tx *Txn) Link(id string) *pb.Link {
+	value, ok := tx.Batch.Get(store.Links, []byte(id))
+	if !ok {
+		return nil
+	}
+
 	link := &pb.Link{}
-	if !tx.Get(store.Links, []byte(id), link) || link.DeletedAt != 0 {
+	if err := codec.DecodeLink(value, link); err != nil {
+		tx.Fail(fmt.Errorf("table %s: %w", store.Links, err))
+		return nil
+	}
+	if link.DeletedAt != 0 {
 		return nil
 	}
 	return link

@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -27,6 +28,7 @@ type Indexes struct {
 	counts      countCache          // of rows of tagCounts
 	linksByTags [maxTags + 1]uint64 // a copy of these counts
 	row         []byte              // scratch
+	old, rows   [][]byte            // scratch
 	published   atomic.Pointer[published]
 }
 
@@ -106,7 +108,11 @@ func (ix *Indexes) visits(key string) visittable.Count {
 // deleted one.
 func (ix *Indexes) Update(key string, old, link *pb.Link) {
 	before, after := newListed(key, old, visittable.Count{}), newListed(key, link, visittable.Count{})
-	if old != nil {
+
+	// A link that keeps its tags and its owner, such as one that is paused, keeps its place in the sums, the counts
+	// and the lists by visits.
+	staysListed := old != nil && link != nil && old.Owner == link.Owner && slices.Equal(before.tags, after.tags)
+	if old != nil && !staysListed {
 		if ix.isSummed(key) {
 			ix.sums.MoveSums(key, old, link)
 		}
@@ -117,6 +123,7 @@ func (ix *Indexes) Update(key string, old, link *pb.Link) {
 	for _, x := range ix.started {
 		switch {
 		case !x.covers(key):
+		case staysListed && (x.scope() == tagCounts || x.ordersByVisits()):
 		case old == nil:
 			ix.addRows(x.index, &after)
 		default:
@@ -153,31 +160,40 @@ func (ix *Indexes) addRows(x index, l *listed) int {
 
 // replaceRows writes the rows that differ between two states of a link.
 func (ix *Indexes) replaceRows(x index, before, after *listed) {
-	rowsOf := func(l *listed) []string {
-		rows := make([]string, x.rows(l))
-		for i := range rows {
-			ix.row = x.appendRow(ix.row[:0], l, i)
-			rows[i] = string(ix.row)
-		}
-		return rows
-	}
-
-	old, rows := rowsOf(before), rowsOf(after)
-	for _, row := range old {
-		if x.scope() == tagCounts {
-			ix.tagChanges[row]--
-		} else if !slices.Contains(rows, row) {
-			ix.tx.Batch.Delete(store.LinkLists, []byte(row))
+	ix.old, ix.rows = x.rowsOf(before, ix.old), x.rowsOf(after, ix.rows)
+	for _, row := range ix.old {
+		switch {
+		case hasRow(ix.rows, row):
+		case x.scope() == tagCounts:
+			ix.tagChanges[string(row)]--
+		default:
+			ix.tx.Batch.Delete(store.LinkLists, row)
 		}
 	}
 
-	for _, row := range rows {
-		if x.scope() == tagCounts {
-			ix.tagChanges[row]++
-		} else if !slices.Contains(old, row) {
-			ix.tx.Batch.Put(store.LinkLists, []byte(row), nil)
+	for _, row := range ix.rows {
+		switch {
+		case hasRow(ix.old, row):
+		case x.scope() == tagCounts:
+			ix.tagChanges[string(row)]++
+		default:
+			ix.tx.Batch.Put(store.LinkLists, row, nil)
 		}
 	}
+}
+
+// rowsOf returns the keys of a link's rows in the index. It reuses the memory of an earlier result.
+func (x index) rowsOf(l *listed, reuse [][]byte) [][]byte {
+	count := x.rows(l)
+	rows := slices.Grow(reuse[:0], count)[:count]
+	for i := range rows {
+		rows[i] = x.appendRow(rows[i][:0], l, i)
+	}
+	return rows
+}
+
+func hasRow(rows [][]byte, row []byte) bool {
+	return slices.ContainsFunc(rows, func(other []byte) bool { return bytes.Equal(other, row) })
 }
 
 // WriteTagCounts writes the counts that the current entry has changed.

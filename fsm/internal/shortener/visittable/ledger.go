@@ -92,6 +92,10 @@ func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before C
 // Delete deletes the row of a link with its timeline and its past.
 func (l *Ledger) Delete(key string) {
 	value, visited := l.tx.Batch.Get(store.LinkVisits, []byte(key))
+	if !visited && l.tx.Uses(cmdset.UnvisitedLinks) {
+		return
+	}
+
 	_, head, err := scanRow(value)
 	l.tx.Fail(err)
 	ofLinks.Drop(l.tx, key, head)

@@ -216,15 +216,17 @@ func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, erro
 		return nil, fsm.ErrLinkTimes
 	}
 
-	return &cluster.LinkChange{Update: &pb.UpdateLink{
+	update := &pb.UpdateLink{
 		Key:       l.Key,
 		As:        as,
 		IfVersion: &l.Link.Version,
-		SetTags:   true,
-		Tags:      tags,
 		Owner:     e.owner,
 		Paused:    e.paused,
 		ExpiresAt: e.expires,
 		Ttl:       e.lives,
-	}}, nil
+	}
+	if !slices.Equal(tags, old) {
+		update.SetTags, update.Tags = true, tags
+	}
+	return &cluster.LinkChange{Update: update}, nil
 }
