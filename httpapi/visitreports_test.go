@@ -36,13 +36,17 @@ func TestReportsOfARange(t *testing.T) {
 			"/v1/links/a/visits?last=1":                                   `"visits":0,"countries":[],"referrers":[]`,
 			"/v1/visits?last=2&format=csv&table=details":                  "referrer,direct,5,1999-12-31T00:00:00Z,2000-01-02T00:00:00Z\nreferrer,'-1.example,2,",
 			"/v1/visits/top?limit=1":                                      `{"links":[{"key":"d",`,
-			"/v1/visits/top?limit=1&bots=include":                         `"visits":11,"bots":8,"all_time":11}]`,
+			"/v1/visits/top?limit=1&bots=include":                         `"visits":11,"bots":8,"all_time":11,"first_visit":"1999-12-31T14:45:00Z","last_visit":"1999-12-31T18:15:00Z"}]`,
+			"/v1/visits/links?tag=x&tz=Asia/Tokyo":                        `"first_visit":"1999-12-31T23:45:00+09:00","last_visit":"2000-01-01T00:00:00+09:00"}`,
+			"/v1/visits/links?tag=x&since=1999-12-31T15:00:00Z":           `"first_visit":"1999-12-31T15:00:00Z","last_visit":"1999-12-31T15:00:00Z"}`,
+			"/v1/visits/links?visited=true&last=1":                        `"all_time":4}]`,
+			"/v1/visits/reach?tag=x":                                      `{"visited":1,"links":2,"counted_until":"`,
 			"/v1/visits/top?last=1":                                       `{"links":[],`,
 			"/v1/links?order=people&limit=1&include=people":               `"total_visits":4,"people_visits":4`,
 		} {
 			n.wantVisits("GET "+target, want)
 		}
-		for target := range strings.FieldsSeq("?tz=Tokyo ?tz= ?tz=+09:00 ?bots=no /top?limit=0 /top?format=csv /links?cursor=! /links?format=csv&limit=1") {
+		for target := range strings.FieldsSeq("?tz=Tokyo ?tz= ?tz=+09:00 ?bots=no /top?limit=0 /top?format=csv /links?cursor=! /links?title= /links?visited=1 /reach /wait?cursor=1 /wait?cursor=1:2x /links?format=csv&limit=1") {
 			n.send("GET", "/v1/visits"+target, "").wantProblem(400, "invalid_request")
 		}
 
@@ -56,8 +60,8 @@ func TestReportsOfARange(t *testing.T) {
 		n.reconfigure(func(c *Config) { c.Auth = true })
 		limited := "Authorization: Bearer " + token.Text
 		n.wantVisits("GET /v1/visits/top?domain=*&tag=x&limit=1", `{"links":[{"key":"a","domain":"go.example",`, limited)
-		n.wantVisits("GET /v1/visits/links?domain=*&format=csv", "since,before\na,go.example,", limited)
-		n.wantVisits("GET /v1/visits/links?format=csv", ",https://target.example/,'=1+1,x,1,0,0,1,1999-12-03T00:00:00Z,2000-01-02T00:00:00Z\n", limited)
+		n.wantVisits("GET /v1/visits/links?domain=*&format=csv", "since,before,first_visit,last_visit\na,go.example,", limited)
+		n.wantVisits("GET /v1/visits/links?format=csv", ",https://target.example/,'=1+1,x,1,0,0,1,1999-12-03T00:00:00Z,2000-01-02T00:00:00Z,1999-12-31T12:00:00Z,1999-12-31T12:00:00Z\n", limited)
 		n.wantVisits("GET /v1/visits/links?domain=default", "wrong_domain", limited)
 	})
 }

@@ -441,7 +441,7 @@ paths:
       x-headers: [X-Kgs-Index]
       summary: Delete the links that match a filter
       description: |
-        Each request is one step: it works for about a second and deletes at most 10,000 links, in the order of their keys. Repeat it with
+        Each request is one step: it works for about a second and deletes at most about 10,000 links, in the order of their keys. Repeat it with
         `next_cursor` as `cursor`, at any node, until that is null. Links that the token does not own are skipped, unless it is an editor's or an admin's.
 
         The deletion is not atomic: if a link is edited during its step, kgs checks again whether it matches. After an error, retry the request. A retry

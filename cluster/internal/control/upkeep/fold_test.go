@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -74,5 +75,20 @@ func TestFoldsSpeedUpBeforeVisitsAreTwoMinutesOld(t *testing.T) {
 			t.Errorf("%d links per second at first, and %d later; want %v and %v",
 				early, late, 5*foldLinks, 20*foldLinks)
 		}
+	})
+}
+
+func TestThoseWhoWaitForFoldsLearnOfFullDisks(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		visit := &pb.VisitGroup{Keys: []string{"a"}, Counts: []uint64{1}, Latest: []uint32{0}}
+		l.Must(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{Source: 1, Number: 1, Links: []*pb.VisitGroup{visit}}}})
+
+		l.FailNext(failure.ErrDiskFull)
+		parttest.Go(t, l.tasks.FoldVisits)
+		time.Sleep(foldTick / 2)
+		check.ErrorIs(t, l.tasks.HurryFolds(), failure.ErrDiskFull)
+
+		time.Sleep(foldTick)
+		check.NoError(t, l.tasks.HurryFolds())
 	})
 }
