@@ -55,6 +55,8 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/visits":               pb.Role_READ,
 	"GET /v1/visits/top":           pb.Role_READ,
 	"GET /v1/visits/links":         pb.Role_READ,
+	"GET /v1/visits/reach":         pb.Role_READ,
+	"GET /v1/visits/wait":          pb.Role_READ,
 	"GET /v1/visits/unknown":       pb.Role_READ,
 	"DELETE /v1/visits/unknown":    pb.Role_EDITOR,
 	"PATCH /v1/links/:key":         pb.Role_WRITE,

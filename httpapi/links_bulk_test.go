@@ -123,7 +123,7 @@ func TestBulkDeleteInSteps(t *testing.T) {
 			if healthy == 0 {
 				node.err = cluster.ErrNoLeader
 			} else if method == "ChangeLinks" {
-				time.Sleep(bulkEntry * 300 * time.Microsecond)
+				time.Sleep(400 * time.Millisecond)
 				healthy--
 			}
 		}

@@ -180,7 +180,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON", "KeyHistory": "keys.historyJSON", "KeyPeriod": "keys.periodJSON",
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
 		"VisitDetails": "client.VisitDetails", "VisitedLinks": "client.VisitedLinks", "VisitedLink": "client.VisitedLink",
-		"Stats": "visitreports.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
+		"Reach": "client.Reach", "Stats": "visitreports.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
 		"Resumed": "client.Resumed",
 		"Status":  "members.statusJSON", "Warning": "client.Warning", "Digest": "client.Digest", "Node": "client.Node",
 		"RestoreJob": "backup.restoreJobJSON", "RestoreNode": "client.RestoreNode",
@@ -195,7 +195,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	} {
 		schema := specificationFor(t).Components.Schemas[name].Value
 		var members, required []string
-		for _, field := range declaredType(t, goType).(*ast.StructType).Fields.List {
+		for _, field := range fieldsOf(t, goType) {
 			member, options := jsonTag(field)
 			if member == "-" {
 				continue
@@ -212,6 +212,22 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		required = slices.DeleteFunc(required, func(member string) bool { return schema.Properties[member] == nil })
 		wantSame(t, "the required list of schema "+name, "has", schema.Required, required)
 	}
+}
+
+// fieldsOf returns the fields of a struct such as "client.Reach", including those of the structs that it embeds.
+func fieldsOf(t *testing.T, name string) (fields []*ast.Field) {
+	pkg, _, _ := strings.Cut(name, ".")
+	for _, field := range declaredType(t, name).(*ast.StructType).Fields.List {
+		switch embedded := types.ExprString(field.Type); {
+		case field.Names != nil || field.Tag != nil:
+			fields = append(fields, field)
+		case strings.Contains(embedded, "."):
+			fields = append(fields, fieldsOf(t, embedded)...)
+		default:
+			fields = append(fields, fieldsOf(t, pkg+"."+embedded)...)
+		}
+	}
+	return fields
 }
 
 // decodedMembers returns the JSON members that each function names, as in strictjson.String("url", &url).

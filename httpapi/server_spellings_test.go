@@ -136,10 +136,10 @@ func TestRetaggingSparesLookalikes(t *testing.T) {
 		}
 		n.send("POST", "/v1/tags/delete", `{"tag":"x ","cursor":"YQ"}`).wantText(`"count":0`) // an earlier step has removed the last one
 
-		n.send("POST", "/v1/links/batch", strings.Repeat(`{"url":"https://a.example/","tags":["w "]}`+"\n", 65)).wantStatus(200)
+		n.send("POST", "/v1/links/batch", strings.Repeat(`{"url":"https://a.example/","tags":["w "]}`+"\n", bulkEntry+1)).wantStatus(200)
 		n.beforeChange = func() { time.Sleep(2 * time.Second) } // ends the step
 		var first client.BulkResult
-		if err := json.Unmarshal(n.send("POST", "/v1/tags/delete", `{"tag":"w "}`).wantText(`"count":64`).Body.Bytes(), &first); err != nil {
+		if err := json.Unmarshal(n.send("POST", "/v1/tags/delete", `{"tag":"w "}`).wantText(fmt.Sprint(`"count":`, bulkEntry)).Body.Bytes(), &first); err != nil {
 			t.Fatal(err)
 		}
 		n.send("POST", "/v1/tags/delete", fmt.Sprintf(`{"tag":"w ","cursor":%q}`, first.NextCursor)).wantText(`"count":1`)

@@ -31,12 +31,12 @@ func withBusyCluster(t *testing.T, test func(*testing.T, *busyCluster)) {
 		t.Run(role, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				c := startCluster(t, 3)
-				id := c.WaitLeader()
-				if role == "follower" {
-					id = c.Followers(id)[0]
+				wanted := map[string]string{"leader": "n1", "follower": "n2"}[role]
+				if c.WaitLeader() != wanted {
+					check.NoError(t, c.Node("n1").Transfer(harness.Patient(t), wanted))
 				}
 
-				b := &busyCluster{t: t, node: c.Node(id), s: newServer(t, c.Node(id))}
+				b := &busyCluster{t: t, node: c.Node("n1"), s: newServer(t, c.Node("n1"))}
 				for _, alias := range []string{"clicked", "ignored"} {
 					send(t, b.s, "POST", "/v1/links", `{"url":"https://t.org/","tags":["t"],"alias":"`+alias+`"}`).wantStatus(201)
 				}

@@ -25,7 +25,7 @@ func TestVisitsAreCounted(t *testing.T) {
 		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}, "def": {Url: "https://b.example/"}})
 		s := newServer(t, node)
 		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).
-			wantBody(`{"key":"abc","visits":0,"bots":0,"days":[],"referrers":[],"browsers":[],"systems":[]}` + "\n")
+			wantBody(`{"key":"abc","visits":0,"bots":0,"days":[],"referrers":[],"browsers":[],"systems":[],"counted_until":"2000-01-01T00:00:02Z"}` + "\n")
 		send(t, s, "GET", "/abc", "", firefox, "Referer: https://News.example:8443/x?secret=1").wantStatus(302)
 		send(t, s, "GET", "/abc", "", firefox, "Referer: not a URL").wantStatus(302)
 		send(t, s, "GET", "/abc", "", googlebot, "Referer: https://news.example/").wantStatus(302)
@@ -61,7 +61,7 @@ func TestVisitsAreCounted(t *testing.T) {
 
 		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(
 			`{"key":"abc","visits":5,"bots":3,"last_visit":%q,"days":[{"date":%q,"visits":5}],"referrers":[{"name":"news.example","visits":1}],`+
-				`"browsers":[{"name":"Firefox","visits":2}],"systems":[{"name":"Linux","visits":2}]}`+"\n",
+				`"browsers":[{"name":"Firefox","visits":2}],"systems":[{"name":"Linux","visits":2}],"counted_until":"2000-01-01T00:00:12Z"}`+"\n",
 			strictjson.FormatTime(want.Last), time.UnixMilli(want.Last).UTC().Format(time.DateOnly)))
 		send(t, s, "GET", "/v1/links/nope/stats", "").wantProblem(404, "link_not_found")
 		send(t, s, "GET", "/v1/links/.ab/stats", "").wantProblem(404, "link_not_found")

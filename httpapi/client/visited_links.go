@@ -35,8 +35,8 @@ type VisitedLink struct {
 	Approximate int      `json:"approximate,omitempty"`
 	AllTime     int      `json:"all_time"` // has bots if Visits has
 	// FirstVisit and LastVisit are the start of the quarters of an hour with the first and the last of Visits.
-	FirstVisit time.Time `json:"first_visit,omitzero"`
-	LastVisit  time.Time `json:"last_visit,omitzero"`
+	FirstVisit time.Time `json:"first_visit,omitempty,omitzero"`
+	LastVisit  time.Time `json:"last_visit,omitempty,omitzero"`
 }
 
 // TopLinks returns the links with the most visits in a range, among those with a tag, or all

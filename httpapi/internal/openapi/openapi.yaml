@@ -652,6 +652,7 @@ paths:
               schema: Stats
               example:
                 key: go-doc
+                counted_until: "2026-11-25T21:14:17Z"
                 visits: 5
                 bots: 3
                 last_visit: "2026-11-25T08:01:02.003Z"
@@ -2971,7 +2972,7 @@ components:
         scan_after: {type: integer, format: int64, description: 'Once your pages have read this many links, it is faster to list the rest in the order `key`, with `next_cursor` as `after`, and to sort it.'}
     Stats:
       type: object
-      required: [key, visits, bots, days, referrers, browsers, systems]
+      required: [key, visits, bots, days, referrers, browsers, systems, counted_until]
       properties:
         key: {$ref: '#/components/schemas/Key'}
         domain: *linkDomain
@@ -2984,18 +2985,19 @@ components:
         systems: {type: array, items: Name}
         countries: &visitCountries {type: array, items: Name, description: 'Codes of ISO 3166-1 and `unknown`, most frequent first, without bots. There are none until a node with `--geoip` has found a country.'}
         counted_until: &countedUntil {type: string, format: date-time, description: 'All visits that reached the log before this time are included. Unless `lagging` is true, it is the time of the read.'}
+        lagging: &lagging {type: boolean, description: 'True if later visits wait to be counted; see `GET /v1/visits/wait`. The reports of one link never lag.'}
     Reach:
       type: object
-      required: [visited, links]
+      required: [visited, links, counted_until]
       properties:
         visited: {type: integer, format: int64, description: The links that a person has ever visited.}
         links: {type: integer, format: int64}
         counted_until: *countedUntil
-        lagging: &lagging {type: boolean, description: 'True if later visits wait to be counted; see `GET /v1/visits/wait`.'}
+        lagging: *lagging
     WaitStep: {type: object, required: [next_cursor], properties: {next_cursor: {$ref: '#/components/schemas/Cursor'}}}
     VisitReport:
       type: object
-      required: [interval, visits, periods, all_time, since, before, tz, bots, details]
+      required: [interval, visits, periods, all_time, since, before, tz, bots, details, counted_until]
       properties:
         interval: {type: string, enum: [day, hour]}
         visits: {type: integer, format: int64, description: The sum of the periods.}
@@ -3029,7 +3031,7 @@ components:
           description: The lists that had too many names to count each exactly. The counts in such a list can be too low, together by at most the count of `other`.
     VisitedLinks:
       type: object
-      required: [links, since, before, tz]
+      required: [links, since, before, tz, counted_until]
       properties:
         links: {type: array, items: VisitedLink}
         since: *visitsSince

@@ -123,7 +123,7 @@ func cors(origins []string) middleware.CORSConfig {
 		},
 		ExposeHeaders: []string{
 			"Allow", "Content-Disposition", "ETag", "Idempotent-Replay", "Location", "Retry-After", "WWW-Authenticate",
-			"X-Kgs-Age", "X-Kgs-Expires-At", "X-Kgs-Index", "X-Kgs-Node", "X-Kgs-Not-Before", "X-Kgs-Receipt",
+			"X-Kgs-Age", "X-Kgs-Counted-Until", "X-Kgs-Expires-At", "X-Kgs-Index", "X-Kgs-Node", "X-Kgs-Not-Before", "X-Kgs-Receipt",
 			"X-Kgs-Receipt-Needed", "X-Kgs-Take", "X-Kgs-Warning", "X-Request-Id",
 		},
 		MaxAge: 3600,
