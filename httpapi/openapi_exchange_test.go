@@ -394,7 +394,11 @@ func (x *exchanger) tryWeakTokens(o operation) {
 	if o.codes()["wrong_domain"] {
 		other := o
 		if o.Parameters.GetByInAndName("query", "domain") != nil {
-			other.target += "?domain=default"
+			separator := "?"
+			if strings.Contains(o.target, "?") {
+				separator = "&"
+			}
+			other.target += separator + "domain=default"
 		} else if o.path == "/v1/keys" {
 			other.body = `{"label":"codes"}`
 		}

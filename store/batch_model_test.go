@@ -26,7 +26,7 @@ type batchMachine struct {
 }
 
 var (
-	drawTable = rapid.SampledFrom([]Table{Keyspaces, UnusedKeys, Idempotency, Meta})
+	drawTable = rapid.SampledFrom([]Table{LinkLists, LinkVisits, Idempotency, Meta})
 	drawKey   = rapid.SliceOfN(rapid.SampledFrom([]byte{0, 'a', 'b', 0xff}), 0, 4)
 	drawValue = rapid.SliceOfN(rapid.Byte(), 0, 20)
 )
@@ -209,7 +209,7 @@ func (m *batchMachine) check(t *rapid.T) {
 	}
 	v := check.Must(m.db.View())
 	defer v.Close()
-	for _, table := range []Table{Keyspaces, UnusedKeys, UsedKeys, Idempotency, Meta} {
+	for _, table := range []Table{LinkLists, LinkVisits, UsedKeys, Idempotency, Meta} {
 		for _, r := range []interface {
 			Scan(Table, []byte, []byte, func(k, v []byte) bool) error
 			Get(Table, []byte) ([]byte, bool, error)

@@ -104,6 +104,7 @@ func TestExportTotalVisits(t *testing.T) {
 	const link = `{"key":"%s","short_url":"s","url":"u","created_at":"2020-01-01T00:00:00Z","redirect":302,"alias":true%s}`
 	addr := clitest.API(t, map[string]http.HandlerFunc{
 		"GET /v1/domains": clitest.Answer(200, `{"domains":[{"name":"default"},{"name":"go.example"}]}`),
+		// Like a node of 0.15.0, this one cannot wait for visits.
 		"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
 			switch q := r.URL.Query(); {
 			case !q.Has("cursor") && strings.Contains(q.Get("include"), "visits"):
@@ -117,7 +118,7 @@ func TestExportTotalVisits(t *testing.T) {
 	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by,paused\na,[^\n]*,7,,,\nb,[^\n]*,0,,,\nc,[^\n]*,3,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
 		t.Errorf("got %+v, want Stdout to match %s", got, want)
 	}
-	clitest.CheckContains(t, got.Stderr, "exported 3 links")
+	clitest.CheckContains(t, got.Stderr, "exported 3 links", "until all nodes are upgraded")
 	clitest.CheckContains(t, kgs.Run(t, "", "links", "export", "--addr", addr).Want(t, cli.ExitOK).Stdout, `"total_visits":7}`, `"total_visits":0}`)
 }
 

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -90,8 +92,8 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, inUTC bool) (q
 // waitForVisits returns once reports include the visits that are in the cluster's log.
 func waitForVisits(ctx context.Context, s *remote.Session) error {
 	err := s.WaitForVisits(ctx)
-	switch {
-	case client.HasCode(err, client.CodeNotFound): // the node runs 0.15.0
+	switch refusal, isRefused := errors.AsType[*client.Error](err); {
+	case isRefused && refusal.Status == http.StatusNotFound: // the node runs 0.15.0
 		fmt.Fprintln(s.Stderr, "warning: until all nodes are upgraded, the visits of the last two minutes may be missing")
 	case err != nil:
 		return fmt.Errorf("waiting for the latest visits: %w", err)

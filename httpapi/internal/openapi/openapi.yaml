@@ -2187,7 +2187,7 @@ components:
     NoOwner: {name: no_owner, in: query, description: 'If true, only links without an owner.', schema: {type: boolean}}
     ExactTitle: {name: title, in: query, description: Only links with exactly this title., schema: {type: string, minLength: 1, maxLength: 512}}
     Visited: {name: visited, in: query, description: 'If true, only links that a person has ever visited. If false, only the others. For the latest visits, see `GET /v1/visits/wait`.', schema: {type: boolean}}
-    ReachTag: {name: tag, in: query, required: true, description: The tag of the links., schema: {type: string, minLength: 1, maxLength: 64}}
+    ReachTag: {name: tag, in: query, required: true, description: The tag of the links., schema: {type: string, minLength: 1, maxLength: 64}, example: go}
     WaitCursor: {name: cursor, in: query, description: The `next_cursor` of the previous step., schema: {type: string}}
     Changeable: {name: changeable, in: query, description: 'Only links that the token may change: all for an editor, and its own for a writer.', schema: {type: boolean, enum: [true]}}
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}

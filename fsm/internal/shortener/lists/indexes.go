@@ -113,7 +113,7 @@ func (ix *Indexes) Update(key string, old, link *pb.Link) {
 	// and the lists by visits.
 	staysListed := old != nil && link != nil && old.Owner == link.Owner && slices.Equal(before.tags, after.tags)
 	if old != nil && !staysListed {
-		if ix.isSummed(key) {
+		if ix.isSummed(key) && ix.tx.Batch.Has(store.LinkVisits, []byte(key)) {
 			ix.sums.MoveSums(key, old, link)
 		}
 		before.visits = ix.visits(key)
