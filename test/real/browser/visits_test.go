@@ -39,6 +39,22 @@ func TestVisits(t *testing.T) {
 	}
 	p.enter("#visit-scope [name=tag]", "sale")
 	p.shows("#visit-figures", "In this range 1")
+	p.shows("#visit-reach", "1 of 1 link was visited.")
+
+	// From now on, the reports lag. Polling shows that, and neither counts the links again nor hurries the cluster.
+	p.run(`{
+		const realFetch = window.fetch;
+		window.requested = [];
+		window.fetch = async (url, options) => {
+			window.requested.push(url.pathname);
+			const response = await realFetch(url, options);
+			if (!url.pathname.endsWith("/v1/visits") || url.searchParams.has("format") || !response.ok) return response;
+			return Response.json({ ...await response.json(), lagging: true, counted_until: "2027-01-31T06:30:00Z" });
+		};
+	}`)
+	p.shows("#visit-lag", "Counted until 31 Jan 2027, 12:00:00.")
+	p.until(`!window.requested.some((path) => /reach|wait/.test(path))`)
+
 	p.choose("#presets", "7 days")
 	p.click("#hourly input")
 	p.until(`$$(".bars i").length === 168`)
@@ -50,6 +66,7 @@ func TestVisits(t *testing.T) {
 	}); !strings.HasPrefix(file, "\ufeffhour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
 		t.Error(file)
 	}
+	p.until(`window.requested.includes("/v1/visits/wait")`)
 	p.choose("#visit-kinds", "Unknown keys")
 	p.shows("#visit-figures", "In this range 0")
 
