@@ -38,7 +38,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"webhooks.webhookTestJSON", "client.WebhookTest", nil},
 		{"problem.Body", "client.Error", []string{
 			"type", "link", "existing", "invalidElements", "shortCode", "customSlug", "domain",
-			"field", "hint", "rule", "reserved", "due", "more_due", "message", // for forms
+			"field", "hint", "rule", "due", "more_due", "message", // for forms
 		}},
 	} {
 		written, read := jsonShape(t, pair.server).(map[string]any), jsonShape(t, pair.client)
