@@ -17,7 +17,7 @@ func TestUpgradeWithoutASettingOfAuth(t *testing.T) {
 	all := releases.All(t)
 	release := all[slices.IndexFunc(all, func(r releases.Release) bool { return r.Name == "0.14.0" })]
 
-	c := proc.Layout{Nodes: 3, Binary: proc.BinaryOf(t, release.Commit), DefaultAuth: true}.Start(t)
+	c := proc.Layout{Nodes: 3, Binary: proc.BinaryOf(t, release.Commit), DefaultAuth: true, Untrusted: true}.Start(t)
 	kgs(t, "links", "create", "https://go.dev/", "--alias", "golang", "--addr", c.Nodes[0].URL, "--timeout", "1m")
 
 	for _, n := range c.Nodes {

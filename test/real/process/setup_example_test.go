@@ -64,10 +64,10 @@ wait $!
 refused KgsNotInitialized kgs status --check --timeout 1m
 
 kgs snapshot restore first.backup --yes --timeout 1m
-if kgs keyspace list --token-file monitor.token --timeout 1m; then exit 1; fi
+if kgs status --token-file monitor.token --timeout 1m; then exit 1; fi
 ./setup.sh
 kgs keys take --keyspace orders --token-file shop.token --timeout 1m >new.key
-kgs keyspace list --token-file monitor.token --timeout 1m
+kgs status --token-file monitor.token --timeout 1m
 [ "$(sort -u old.key new.key | wc -l)" = 2 ]
 
 if grep -Ff <(cut -c14- ./*.token) output ./*.log; then exit 1; fi

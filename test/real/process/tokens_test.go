@@ -131,3 +131,25 @@ func TestTokens(t *testing.T) {
 		t.Errorf("metrics: got %s, want 401", response.Status)
 	}
 }
+
+// The README's single node requires tokens, and has no TLS.
+func TestASingleNodeAdmitsNobodyUntilItsAdminSaysSo(t *testing.T) {
+	t.Parallel()
+	c := proc.Layout{Nodes: 1, Args: []string{"--auth", "on"}, Untrusted: true}.Start(t)
+	c.AwaitToken()
+	n1 := c.Nodes[0]
+
+	// The node's own checks of its port still pass.
+	admin := environment{"KGS_ADDR=" + n1.URL, "KGS_TOKEN=" + c.Token}
+	admin.kgs(t, "status", "--check", "--timeout", "1m")
+
+	stranger := c.Join("n2")
+	proc.Until(t, patience, func() (bool, string) {
+		log := stranger.Output.String()
+		return strings.Contains(log, "admits no new member"), log
+	})
+	check.Equal(t, stranger.Ready(), false)
+
+	restartAdding(n1, "--insecure")
+	stranger.WaitReady(patience)
+}
