@@ -189,7 +189,7 @@ func TestASpreadsheetUndoesNoLaterChange(t *testing.T) {
 	check.Equal(t, links(sheet, "restore - --all --overwrite", cli.ExitServer, "refused 3"), "mine\thttps://a.example/new\nadded\thttps://a.example/\n")
 
 	// A cut-down export is still one, but the column of another table means nothing.
-	links("key,url,version\n'fixed,https://a.example/,0\n", "restore - --all --overwrite", cli.ExitServer, changed)
+	links("Key,URL,Version\n'fixed,https://a.example/,0 \n", "restore - --all --overwrite", cli.ExitServer, changed)
 	links("key,url,version\nanew,https://b.example/,7\n", "restore - --all --overwrite", cli.ExitOK, "")
 
 	check.Equal(t, links(sheet, "restore - fixed --overwrite", cli.ExitOK, ""), "fixed\thttps://a.example/\n")

@@ -211,13 +211,14 @@ func (d *draft) lastEdit() *time.Time {
 // version returns Row.Version. Only a table that kgs has exported has one. If somebody has removed columns, the
 // apostrophes before its keys still show that.
 func (d *draft) version() *int {
-	at, key := slices.Index(d.c.names, "version"), d.c.column(fieldKey)
-	if at < 0 || max(at, key) >= len(d.cells) || d.c.typed || !d.c.exact || d.c.about[at].ignored || d.c.about[at].chosen {
+	c := d.c
+	at := slices.IndexFunc(c.names, func(name string) bool { return normal(name) == "version" })
+	if at < 0 || max(at, c.column(fieldKey)) >= len(d.cells) || c.typed || !c.exact || c.about[at].ignored || c.about[at].chosen {
 		return nil
 	}
 
-	version, err := countOf(d.cells[at])
-	if err != nil || !d.c.export && !strings.HasPrefix(d.cells[key], "'") {
+	version, err := countOf(strings.Trim(d.cells[at], spaces))
+	if err != nil || !c.export && !strings.HasPrefix(d.cells[c.column(fieldKey)], "'") {
 		return nil
 	}
 	return &version
