@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -142,14 +141,14 @@ func (g *Grid) join(first []byte) (record []byte, count int) {
 
 // areRows reports whether the lines of a record are rows of a program that quotes no cell, such as mysql --batch.
 // That is so if a later line continues a column of wanted values, from the first line or from the line above it.
-// Lines with a wanted value and a ditto mark are rows even if they are of different tables.
+// Lines with a ditto mark beside other cells are rows anyway, because their values may be damaged.
 func (g *Grid) areRows(record, comma string) bool {
 	firstLine, rest, _ := strings.Cut(record, "\n")
 	first := strings.Split(firstLine, comma)
 	above := first
 	for line := range strings.Lines(rest) {
 		cells := strings.Split(line, comma)
-		if g.isDittoRow(firstLine) && g.isDittoRow(line) || g.continuesColumn(first, cells) || len(cells) > 1 && g.continuesColumn(above, cells) {
+		if isDittoRow(firstLine) && isDittoRow(line) || g.continuesColumn(first, cells) || len(cells) > 1 && g.continuesColumn(above, cells) {
 			return true
 		}
 		above = cells
@@ -160,8 +159,8 @@ func (g *Grid) areRows(record, comma string) bool {
 // ditto matches a cell that is a single quote.
 var ditto = lazy.Regexp(`(^|[,;\t])"([,;\t]|\s*$)`)
 
-func (g *Grid) isDittoRow(line string) bool {
-	return ditto().MatchString(line) && slices.ContainsFunc(LooseCells([]byte(line)), func(cell string) bool { return g.wanted.IsSure(unwrap(cell)) })
+func isDittoRow(line string) bool {
+	return ditto().MatchString(line) && LooseCells([]byte(line)) != nil
 }
 
 // continuesColumn reports whether two lines are equally wide, and the lower one has a wanted value below another

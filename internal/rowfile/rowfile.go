@@ -189,6 +189,10 @@ func (c Columns) openTable(t *Table, lines *Lines, header *Header, isWorkbook bo
 // findComma chooses the separator that gives the first line the width of the table, and most others too. It
 // reports whether there is one.
 func (t *Table) findComma(p *Preview) bool {
+	if end := bytes.IndexAny(p.Lines[0], ";\t|"); end > 0 && IsDecimal(string(p.Lines[0][:end])) { // as in 1001,00;A
+		p.Separators = strings.ReplaceAll(p.Separators, ",", "")
+	}
+
 	most := 0
 	for _, comma := range []byte(p.Separators) {
 		d := Dialect{Comma: comma}

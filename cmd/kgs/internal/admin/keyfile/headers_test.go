@@ -87,6 +87,9 @@ func TestARowOfAnotherTableIsNoHeader(t *testing.T) {
 	padded := mustRead(t, "name,no\nBo,770152\nCy,770153\n446124;Ann,\n", pins, "no")
 	check.DeepEqual(t, padded.texts(), []string{"770152", "770153", "446124;Ann"})
 
+	padded = mustRead(t, "name,no\nBo,770152\nCy,770153\nAnn;446124,\n", pins, "no")
+	check.DeepEqual(t, padded.texts(), []string{"770152", "770153", "Ann;446124"})
+
 	got := mustRead(t, "Total:,446124\nno,name\n770152,Bo\n", pins, "1")
 	check.DeepEqual(t, got.texts(), []string{"770152"})
 }

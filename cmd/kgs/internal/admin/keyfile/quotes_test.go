@@ -21,7 +21,13 @@ func TestStrayQuotesHideNoKey(t *testing.T) {
 	check.DeepEqual(t, keys, []string{"100001", "100002", "100003"})
 }
 
-func TestDittoMarksOfTwoTablesHideNoKey(t *testing.T) {
-	got := mustRead(t, "pin\tnote\n100001\tx\n100002\t\"\n100003,\"\n", pins, "pin")
-	check.Equal(t, len(got.entries), 3)
+func TestStrayQuotesHideNoDamagedKey(t *testing.T) {
+	for _, rows := range []string{
+		"100002\t\"\n100003,\"\n",
+		"100002\t\"\n1234\t\"\n",
+		"100002\t\"big\n1.2E+05\t27\"\n",
+	} {
+		got := mustRead(t, "pin\tnote\n100001\tx\n"+rows, pins, "pin")
+		check.Equal(t, len(got.entries), 3)
+	}
 }

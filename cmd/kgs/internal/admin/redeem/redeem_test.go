@@ -28,9 +28,10 @@ func isCode(cell string) bool { return len(cell) == 1 && cell >= "A" }
 
 func TestFormsOfAFile(t *testing.T) {
 	for text, want := range map[string]string{
-		"A,1\r\nB,2\r\n": "1 A 1|2 B 2|",
-		"A;1,5\nB;2\n":   "1 A 1,5|2 B 2|",
-		"A\t1\n":         "1 A 1|",
+		"A,1\r\nB,2\r\n":       "1 A 1|2 B 2|",
+		"A;1,5\nB;2\n":         "1 A 1,5|2 B 2|",
+		"482019374651,00\t1\n": "1 a spreadsheet has changed the code",
+		"A\t1\n":               "1 A 1|",
 		"\ufeffOrders\n\nOrder ID;Total;Code\n\"1;2\";9; A\n": "4 A 1;2|",
 		"order,reference,code\n1,r,A\n":                       "2 A r|",
 		`[{"code":"A","reference":1001},{"code":"B"}]`:        "1 A 1001|1 no column is named reference",
