@@ -67,18 +67,15 @@ func chooseSheet(sheets []*xlsx.Sheet, o Options) (*sheetTable, error) {
 		withLinks = append(withLinks, sheet)
 	}
 
-	if !o.AnySheet && (len(withLinks) > 1 || len(withLinks) == 1 && withLinks[0].Hidden) {
-		return nil, sheetError(withLinks)
+	if o.AnySheet || withLinks == nil || len(withLinks) == 1 && !withLinks[0].Hidden {
+		return chosen, nil
 	}
-	return chosen, nil
-}
 
-func sheetError(sheets []*xlsx.Sheet) error {
 	var advice []Advice
-	for _, s := range sheets[:min(len(sheets), maxListed)] {
+	for _, s := range withLinks[:min(len(withLinks), maxListed)] {
 		advice = append(advice, Advice{Option: "sheet", Value: s.Name})
 	}
-	return &ChoiceError{advise(fmt.Errorf("an import reads one sheet, and the workbook has links in %s", sheetNames(sheets)), advice...), "sheet"}
+	return nil, &ChoiceError{advise(fmt.Errorf("an import reads one sheet, and the workbook has links in %s", sheetNames(withLinks)), advice...), "sheet"}
 }
 
 var errHiddenRow = &ChoiceError{advise(errors.New("the row is hidden or filtered out"),

@@ -96,9 +96,7 @@ func (f *File) Next() (Row, error) { return f.next() }
 
 // Columns describes the columns that a caller reads. All names are in Normal form.
 type Columns struct {
-	Known []string // the first is the main one
-	// Headless names the columns of a table without a header.
-	Headless []string
+	Known []string // the first is the main one, and a table without a header has the first two
 	// FitsMain reports whether a cell could be a value of the main column. A line with such a cell is never skipped.
 	FitsMain func(cell string) bool
 }
@@ -158,12 +156,13 @@ func Open(r io.Reader, columns Columns) (*File, error) {
 	}
 
 	// Below a header with other names, the columns can have any meaning.
-	t.Width = len(columns.Headless)
+	names := columns.Known[:2]
+	t.Width = len(names)
 	if header != nil || !t.findComma(p) {
-		return nil, fmt.Errorf("line %d is no header that names the columns: want the columns %s", first, strings.Join(columns.Headless, " and "))
+		return nil, fmt.Errorf("line %d is no header that names the columns: want the columns %s", first, strings.Join(names, " and "))
 	}
 	t.Start(lines, first)
-	return tableFile(t, columns.Headless, isWorkbook), nil
+	return tableFile(t, names, isWorkbook), nil
 }
 
 func (c Columns) openTable(t *Table, lines *Lines, header *Header, isWorkbook bool) (*File, error) {

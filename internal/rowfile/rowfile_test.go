@@ -15,7 +15,6 @@ func readCodes(file string) string {
 	var rows []string
 	f, err := Open(iotest.HalfReader(strings.NewReader(file)), Columns{
 		Known:    []string{"code", "reference"},
-		Headless: []string{"code", "reference"},
 		FitsMain: func(cell string) bool { return len(cell) == 1 },
 	})
 	for err == nil {

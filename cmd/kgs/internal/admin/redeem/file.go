@@ -47,8 +47,7 @@ func isLikeCode(cell string) bool {
 // do not look like a code anyway.
 func openFile(r io.Reader, mayBeCode func(cell string) bool) (file, error) {
 	rows, err := rowfile.Open(r, rowfile.Columns{
-		Known:    append([]string{codeName, referenceName}, orderNames...),
-		Headless: []string{codeName, referenceName},
+		Known: append([]string{codeName, referenceName}, orderNames...),
 		FitsMain: func(cell string) bool {
 			code := withoutGuard(cell)
 			return isLikeCode(code) || code != "" && len(code) <= maxCode && mayBeCode(code)
