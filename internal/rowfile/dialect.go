@@ -47,7 +47,11 @@ func (d *Dialect) Split(record []byte) ([]string, error) {
 		return cells, nil
 	}
 	if d.Comma == '\t' && bytes.IndexByte(bytes.TrimRight(record, "\r\n"), '\n') < 0 { // quotes in tab-separated cells may have no meaning
-		return strings.Split(strings.TrimRight(string(record), "\r\n"), "\t"), nil
+		var loose []string
+		for cell := range bytes.SplitSeq(bytes.TrimRight(record, "\r\n"), []byte("\t")) {
+			loose = append(loose, string(Unquoted(cell)))
+		}
+		return loose, nil
 	}
 	if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
 		err = malformed.Err

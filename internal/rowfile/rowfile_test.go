@@ -55,6 +55,7 @@ func TestEveryFormatGivesRowsOfNamedCells(t *testing.T) {
 		"note,code,reference\n\"x\ny\",A,1\n":                  "2 A/1",
 		"code,note,reference\nA,\"see\nB\",1\n":                "2 A/1",
 		"Sample:,Z\nreference,code\n1,A\n":                     "3 A/1",
+		"note\tcode\treference\n\"\t\"A\"\t\"1\"\n":            "2 A/1",
 		workbook(sheet):                                        "2 A/1; 3 B/",
 	} {
 		if got := readCodes(file); got != want {
