@@ -54,7 +54,6 @@ func hasUnlabeled(cells []string, isValue func(cell string) bool) bool {
 
 // checkHeader refuses a table whose header would hide a row. first is the first row. Either may be nil.
 func (p *Preview) checkHeader(header, first *Header, v Vocabulary, filled map[byte]map[int]bool) error {
-	const message = "line %d could be a row, but the header row is below it, in line %d: move the header row to the top, or remove line %[1]d"
 	if first == nil || header != nil && header.isSure() {
 		return nil
 	}
@@ -67,7 +66,7 @@ func (p *Preview) checkHeader(header, first *Header, v Vocabulary, filled map[by
 
 		row, _ := p.rowAt(next, v, filled)
 		if row != nil && row.isSure() && row.Has(Main|Chosen) && (header == nil || row.Known > 1 || row.Width > header.Width) {
-			return fmt.Errorf(message, first.Line, row.Line)
+			return fmt.Errorf("line %d could be a row, but the header row is below it, in line %d: move the header row to the top, or remove line %[1]d", first.Line, row.Line)
 		}
 	}
 	return nil

@@ -128,16 +128,14 @@ func (t *Table) Fit(record []byte, cells []string, width int) ([]string, error) 
 	return cells[:min(len(cells), width)], nil
 }
 
-// clean removes the padding of a line, and the quotes around a whole row.
-func (t *Table) clean(line []byte) []byte { return t.unwrap(withoutPadding(line, t.Padding)) }
-
-// unwrap repairs a row that is quoted as a single cell: "a;b;c" becomes a;b;c. That happens if a spreadsheet did not
+// clean removes the padding of a line, and repairs a row that is quoted as a single cell: "a;b;c" becomes a;b;c. That happens if a spreadsheet did not
 // recognize the separator when it opened the file, and so put each row into one cell. When it saves the file, the
 // spreadsheet quotes either all rows, or only the rows that contain a quote or the spreadsheet's own separator.
 //
-// In a comma-separated file, the row "a,b" may instead be a single URL that contains a comma. So unwrap leaves that
+// In a comma-separated file, the row "a,b" may instead be a single URL that contains a comma. So clean leaves that
 // row alone, unless the header is quoted as a single cell too.
-func (t *Table) unwrap(line []byte) []byte {
+func (t *Table) clean(line []byte) []byte {
+	line = withoutPadding(line, t.Padding)
 	row := Unquoted(line)
 	if len(row) == len(line) || t.Width < 2 || !t.IsWrapped && t.Comma == ',' && !bytes.ContainsAny(row, `";`) {
 		return line
