@@ -24,7 +24,7 @@ func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		node := &interruptedDeleter{Node: c.Node(c.Followers(leader)[0]), interrupt: func() { c.Kill(leader) }}
-		requests := make([]cluster.CreateRequest, 600)
+		requests := make([]cluster.CreateRequest, 1200)
 		for i := range requests {
 			requests[i].Create = &pb.CreateLink{Link: &pb.Link{Url: "https://a.example/", Tags: []string{fmt.Sprint("t", i%2)}}}
 		}
@@ -51,11 +51,12 @@ func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
 			}
 			deleted, cursor = deleted+step.Count, step.Next
 		}
+		check.Greater(t, node.batches, 1) // or the leader has not died
 		c.Restart(leader)
 		c.WaitEqual(t)
 		list, err := c.Node(leader).Machine().List(fsm.ListQuery{Limit: 1000})
 		left := list.Links
-		if err != nil || deleted != 300 || len(left) != 300 || slices.ContainsFunc(left, func(l fsm.KeyedLink) bool {
+		if err != nil || deleted != 600 || len(left) != 600 || slices.ContainsFunc(left, func(l fsm.KeyedLink) bool {
 			return l.Link.Tags[0] == "t0"
 		}) {
 			t.Errorf("%d links were deleted and %d are left: %v", deleted, len(left), err)
