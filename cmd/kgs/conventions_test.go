@@ -80,7 +80,7 @@ func TestDaysAndDates(t *testing.T) {
 		"links update a --not-before 2027-01-31":                  day,
 		"links delete --dry-run --created-before 2027-01-31":      day,
 		"links list --json --created-since 2027-01-31":            day,
-		"visits show --tz UTC --since 2027-01-31":                 day,
+		"visits show a --tz UTC --since 2027-01-31":               day,
 		"token create --role read --ttl 2w":                       "336h",
 		"webhooks rotate w --overlap 7d":                          "168h",
 	} {
