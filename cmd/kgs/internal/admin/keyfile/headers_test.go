@@ -135,6 +135,9 @@ func TestASecondHeaderIsSkippedOnlyIfItIsTheSame(t *testing.T) {
 		_, err := read(strings.NewReader(table+"770154,Cy\n770155,Di\n"+second), pins, "no")
 		check.Contains(t, fmt.Sprint(err), "line 5 is a second header row")
 	}
+
+	_, err := read(strings.NewReader("Spring\nno,name,,\n770152,Ann,,\nname,no\nBo,770153\nCy,770154\nDi,770155\n"), pins, "")
+	check.Contains(t, fmt.Sprint(err), "line 4 is a second header row")
 }
 
 func TestALabelMakesATitleOfAllButAKey(t *testing.T) {
