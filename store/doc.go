@@ -47,6 +47,7 @@
 //   - Reads never wait for writes. A View or a running Scan sees one point in time, even across
 //     a Restore.
 //   - Open loads no rows into memory.
+//   - Overwritten and deleted rows can stay in the files without a time limit, until [DB.Erase] removes them.
 //
 // # Crashes and disk errors
 //

@@ -20,6 +20,9 @@ type failStopFS struct {
 	// checkpoint is set while Pebble writes a Checkpoint, which it does through the file system of
 	// the state. Those writes have a failure of their own, because the state does not need them.
 	checkpoint atomic.Pointer[failStopFS]
+
+	// throttles is set while compactions should run slowly; see throttledFile.
+	throttles atomic.Bool
 }
 
 // owner returns the failStopFS that a failed write to path must stop.
@@ -56,6 +59,9 @@ func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 	file, err := f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.Create(name, c) }))
 	if err == nil && strings.HasPrefix(f.FS.PathBase(name), manifestPrefix) {
 		return &failStopManifest{failStopDir{File: file, failure: f.failure}}, nil
+	}
+	if err == nil && c == compactionWrites {
+		return &throttledFile{File: file, throttles: &f.throttles}, nil
 	}
 	return file, err
 }

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"time"
+	"cmp"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -54,6 +54,10 @@ type Options struct {
 	// The check matters because damage in Pebble's manifest (its list of files) can make the state appear as it was
 	// at an earlier position. Open would then delete the newer files as unused, and lose their rows.
 	CheckPosition func(Applied) error
+
+	// Tests lower these sizes, so that a small state has many files in several levels.
+	baseBytes   int64 // of the first level below level 0; 0 means lBaseBytes
+	targetBytes int64 // the target size of files; 0 means the result of fileBytes
 }
 
 const (
@@ -81,6 +85,10 @@ const (
 	// with 1.7 million links has about 70 files, so a higher limit gains nothing. Where ulimit -n is 1,024, a
 	// higher limit would also leave fewer file descriptors for client connections.
 	maxOpenFiles = 512
+
+	// manifestBytes is the size from which Pebble may replace its manifest (its list of files) with a shorter one.
+	// The default is 128 MiB. An erasure has to write that much to get a new manifest; see erase_manifest.go.
+	manifestBytes = 32 << 10
 )
 
 // pebbleFormat is fixed, so that a library upgrade does not change the files. Nodes send them to each
@@ -100,6 +108,9 @@ func (o Options) withDefaults() Options {
 	if o.MemTableBytes == 0 {
 		least := min(max(o.CacheBytes/4, smallMemTableBytes), defaultMemTableBytes) // must leave room for blocks
 		o.MemTableBytes = uint64(min(max(o.CacheBytes/8, least), largeMemTableBytes))
+	}
+	if o.baseBytes == 0 {
+		o.baseBytes = lBaseBytes
 	}
 	if o.AwaitRoom == nil {
 		o.AwaitRoom = func(error) bool { return false }
@@ -156,9 +167,9 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		MemTableSize:                o.MemTableBytes,
 		MemTableStopWritesThreshold: memTablesMax,
 		L0CompactionThreshold:       l0Compaction,
-		LBaseMaxBytes:               lBaseBytes,
+		LBaseMaxBytes:               o.baseBytes,
 		L0StopWritesThreshold:       l0StopWrites,
-		FlushDelayDeleteRange:       time.Second, // Batch.Clear frees space only after a flush, also if no writes follow
+		MaxManifestFileSize:         manifestBytes,
 		MaxOpenFiles:                maxOpenFiles,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
@@ -169,7 +180,7 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 	p.Experimental.TombstoneDenseCompactionThreshold = -1
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)
-		p.TargetFileSizes[i] = o.fileBytes(i)
+		p.TargetFileSizes[i] = cmp.Or(o.targetBytes, o.fileBytes(i))
 	}
 	return p
 }

@@ -59,15 +59,24 @@ type tableWriter struct {
 	size  int
 }
 
+// begin opens the next table.
+func (t *tableWriter) begin() error {
+	path := t.fs.PathJoin(t.dir, fmt.Sprintf("%06d.sst", len(t.files)+1))
+	f, err := t.fs.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+
+	t.files = append(t.files, path)
+	t.w, t.size = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.opts), 0
+	return nil
+}
+
 func (t *tableWriter) add(key, value []byte) error {
 	if t.w == nil {
-		path := t.fs.PathJoin(t.dir, fmt.Sprintf("%06d.sst", len(t.files)+1))
-		f, err := t.fs.Create(path, vfs.WriteCategoryUnspecified)
-		if err != nil {
+		if err := t.begin(); err != nil {
 			return err
 		}
-		t.files = append(t.files, path)
-		t.w, t.size = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.opts), 0
 	}
 
 	if err := t.w.Set(key, value); err != nil {

@@ -24,6 +24,8 @@ type state struct {
 	applied   atomic.Pointer[Applied] // of the last commit
 	gaps      sharedGaps
 	unflushed *unflushed
+	flushes   flushGuard
+	manifests atomic.Int64 // number of manifests that Pebble has begun
 
 	refs     atomic.Int64  // 1 for the current state, plus 1 per reader
 	idle     chan struct{} // closed when refs reaches 0
@@ -34,7 +36,13 @@ type state struct {
 // Otherwise it is damaged: a complete state has lost its files.
 func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
-	s := &state{dir: dir, failure: f, unflushed: newUnflushed(db.opts), idle: make(chan struct{})}
+	s := &state{
+		dir:       dir,
+		failure:   f,
+		unflushed: newUnflushed(db.opts),
+		flushes:   newFlushGuard(db.opts),
+		idle:      make(chan struct{}),
+	}
 	s.files = &failStopFS{FS: db.opts.FS, failure: f}
 	s.damage = &damageRecord{fs: db.opts.FS, dir: dir, log: db.opts.Logger}
 	f.onDamage = s.damage.note
@@ -55,6 +63,7 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	}
 	watchFailures(f, p, db.opts.Logger)
 	p.EventListener.FlushEnd = func(pebble.FlushInfo) { s.unflushed.outdated.Store(true) }
+	p.EventListener.ManifestCreated = func(pebble.ManifestCreateInfo) { s.manifests.Add(1) }
 
 	// pebble.Open can take seconds. Although the store writes no WAL, Pebble keeps an empty WAL file. Open flushes
 	// that file, and then waits for the compactions that the flush has started.
@@ -185,39 +194,6 @@ func (s *state) guard(write func() error) error {
 	case <-s.failure.done:
 		return s.failure.Err()
 	}
-}
-
-// apply commits b without waiting for the disk.
-func (s *state) apply(b pebbleBatch) error {
-	return s.guard(func() error { return asDB(s.pdb).Apply(asBatch(b), pebble.NoSync) })
-}
-
-// flush makes everything committed so far durable. Concurrent commits only wait while Pebble
-// switches to a new memtable.
-func (s *state) flush() error {
-	flushed, err := s.startFlush()
-	if err != nil {
-		return err
-	}
-
-	select {
-	case <-flushed:
-		return s.failure.Err() // Pebble does not learn of a failed last sync, see failStopDir
-	case <-s.failure.done:
-		return s.failure.Err()
-	}
-}
-
-// startFlush begins a flush, and returns a channel that is closed at its end.
-func (s *state) startFlush() (flushed <-chan struct{}, err error) {
-	var started <-chan struct{}
-	if err := s.guard(func() (err error) {
-		started, err = asDB(s.pdb).AsyncFlush()
-		return err
-	}); err != nil {
-		return nil, err
-	}
-	return started, nil
 }
 
 // close closes the Pebble instance; all references must have been released.

@@ -132,7 +132,13 @@ func (db *DB) commit(s *state, b pebbleBatch, clearsTable bool) error {
 	if t := db.tracker; t != nil && (clearsTable || t.changes.add(b) != nil || t.changes.Len() > maxTracked) {
 		db.tracker, t.changes = nil, nil
 	}
-	return s.apply(b)
+	if err := s.apply(b); err != nil || !clearsTable {
+		return err
+	}
+
+	// Batch.Clear frees space only after a flush, and no further write may come to cause one.
+	_, err := s.startFlush()
+	return err
 }
 
 // diskLock is a mutex whose holder may wait for the disk. A sync.Mutex would stop the virtual
