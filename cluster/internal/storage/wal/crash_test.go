@@ -237,6 +237,8 @@ func change(random *rand.Rand, l *Log, m *model) (err error, rewrites bool) {
 		err := l.DeleteRange(first, end)
 		m.entries, m.first = m.entries[end+1-m.first:], end+1
 		return err, false
+	case n == 6:
+		return l.EraseDeleted(), false
 	case n == 5 && len(m.entries) > 0:
 		from := m.first + uint64(random.IntN(len(m.entries)))
 		err := l.DeleteRange(from, m.last())
