@@ -20,6 +20,9 @@ type Disk interface {
 
 // Log is raft's log and its stable store: a raft.LogStore, a raft.StableStore and an io.Closer. A
 // write is on disk when it returns nil. After an error it may or may not be.
+//
+// If deleted entries can stay on its disk, give it the method EraseDeleted() error, which removes them. A wrapper of
+// the result of [OpenLog] must pass that method on.
 type Log raftlog.Log
 
 // OpenLog opens or creates raft's write-ahead log in dir. Use it to implement a custom Disk with its own file

@@ -40,5 +40,6 @@ func (n *Node) metricSources() metrics.Sources {
 		Divergence: n.divergence,
 		Lifecycle:  n.lifecycle,
 		Seeds:      n.seeds,
+		Eraser:     n.eraser,
 	}
 }

@@ -45,6 +45,7 @@ func (n *Node) startRaft() error {
 
 	timedFSM := n.raftFSM()
 	log, timedLog := n.raftLog()
+	n.logs = log
 	logEnd, err := n.dir.LogEnd()
 	if err != nil {
 		return fmt.Errorf("log: %w", err)

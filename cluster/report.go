@@ -28,6 +28,14 @@ type Report struct {
 	// RequiresTokens is its own setting, or the default. Status.TokensRequired overrides a false.
 	RequiresTokens bool
 
+	// ErasedUntil is the time before which the node has erased the old text of all deleted and edited links. It is
+	// zero on releases before 0.16.0.
+	ErasedUntil time.Time
+	// ErasureOverdue is since when an erasure is due, if that is over a day ago; otherwise it is zero.
+	ErasureOverdue time.Time
+	// ErasureProblem is what an erasure waits for, or why the last one has failed; it may be "".
+	ErasureProblem string
+
 	Uptime  time.Duration
 	Process ProcessReport
 }
@@ -74,6 +82,7 @@ func (n *Node) ownReport() *clusterpb.Report {
 		HttpCertificateDue:     optionalMillis(process.HTTPCertificateDue),
 		Exposed:                process.Exposed,
 		LastLogDrop:            optionalMillis(process.LastLogDrop),
+		Erasure:                n.eraser.Status(),
 
 		// An error can quote a file's name, and protobuf encodes only UTF-8.
 		BackupFailure: strings.ToValidUTF8(process.BackupFailure, "?"),
@@ -93,7 +102,7 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 		return nil
 	}
 
-	return &Report{
+	report := &Report{
 		DiskFree:    r.DiskFree,
 		DiskTotal:   r.DiskTotal,
 		DiskReserve: r.DiskReserve,
@@ -117,6 +126,13 @@ func reportOf(status *clusterpb.StatusResponse) *Report {
 			LastLogDrop:            optionalTime(r.LastLogDrop),
 		},
 	}
+
+	if e := r.Erasure; e != nil {
+		report.ErasedUntil = optionalTime(&e.ErasedUntil)
+		report.ErasureOverdue = optionalTime(e.OverdueSince)
+		report.ErasureProblem = e.Problem
+	}
+	return report
 }
 
 func optionalMillis(t time.Time) *int64 {

@@ -29,6 +29,7 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 		peers.MethodGone:      handle(n.failover.Answer),
 		peers.MethodDiverged:  handle(n.divergence.Receive),
 		peers.MethodBurn:      handle(n.changes.Burn),
+		peers.MethodCompact:   handle(n.answerCompact),
 	}
 }
 

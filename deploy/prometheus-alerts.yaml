@@ -178,6 +178,15 @@ groups:
           summary: "{{ $labels.instance }} could not read a file of its state"
           description: Do not just restart it, because it may not start again. Check its disk, save a backup, and do what 'kgs status' says.
 
+      - alert: KgsErasureOverdue
+        expr: kgs_erasure_overdue{job="kgs"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgserasureoverdue
+          summary: "{{ $labels.instance }} still has the text of links that were deleted or edited over nine days ago"
+          description: "'kgs status' says what stops the erasure."
+
       - alert: KgsDiskFull
         expr: kgs_disk_full{job="kgs"} == 1
         for: 15s

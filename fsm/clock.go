@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -62,6 +63,7 @@ func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 	m.tokens.Restamp(now, r.Spend)
 	m.webhooks.Restamp(now, r.Spend)
 	m.restorer.Restamp(now)
+	erasure.Restamp(state, now)
 	m.dedup.RestampRecords(now, r.Spend)
 	m.keys.Restamp(now, r.Spend)
 	if !r.IsSpent() {

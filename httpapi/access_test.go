@@ -86,6 +86,7 @@ var leastRoles = map[string]pb.Role{
 	"DELETE /v1/cluster/nodes/:id":       pb.Role_ADMIN,
 	"POST /v1/cluster/init":              pb.Role_ADMIN,
 	"POST /v1/cluster/resume":            pb.Role_ADMIN,
+	"POST /v1/cluster/compact":           pb.Role_ADMIN,
 	"POST /v1/cluster/transfer":          pb.Role_ADMIN,
 	"POST /v1/cluster/nodes/:id/readmit": pb.Role_ADMIN,
 	"GET /v1/cluster/retention":          pb.Role_READ,

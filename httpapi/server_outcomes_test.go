@@ -184,6 +184,7 @@ func changes() map[string]change {
 		"DELETE /v1/cluster/nodes/:id":       {path: "/v1/cluster/nodes/n4", status: 204},
 		"POST /v1/cluster/nodes/:id/readmit": {path: "/v1/cluster/nodes/n4/readmit", status: 204},
 		"POST /v1/cluster/transfer":          {path: "/v1/cluster/transfer", body: `{"to":"n2"}`, status: 200},
+		"POST /v1/cluster/compact":           {path: "/v1/cluster/compact", body: `{"index":1}`, status: 200},
 		"PUT /v1/cluster/clock": {
 			path:   "/v1/cluster/clock",
 			body:   `{"time":"` + exampleTime + `"}`,

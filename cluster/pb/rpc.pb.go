@@ -1113,8 +1113,10 @@ type Report struct {
 	// When the certificates should be renewed.
 	ClusterCertificateDue *int64 `protobuf:"varint,25,opt,name=cluster_certificate_due,json=clusterCertificateDue,proto3,oneof" json:"cluster_certificate_due,omitempty"`
 	HttpCertificateDue    *int64 `protobuf:"varint,26,opt,name=http_certificate_due,json=httpCertificateDue,proto3,oneof" json:"http_certificate_due,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// Unset on releases before 0.16.0.
+	Erasure       *Erasure `protobuf:"bytes,30,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -1245,6 +1247,175 @@ func (x *Report) GetHttpCertificateDue() int64 {
 	return 0
 }
 
+func (x *Report) GetErasure() *Erasure {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+// Erasure is how far a node has erased the old text of links. Times are in Unix milliseconds.
+type Erasure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All changes before this time are erased.
+	ErasedUntil int64 `protobuf:"varint,1,opt,name=erased_until,json=erasedUntil,proto3" json:"erased_until,omitempty"`
+	// Set if the node should have erased over a day ago: since when that is due.
+	OverdueSince *int64 `protobuf:"varint,2,opt,name=overdue_since,json=overdueSince,proto3,oneof" json:"overdue_since,omitempty"`
+	// What the running erasure waits for, or why the last one has failed.
+	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The node is rewriting its state, or is about to. Other nodes wait meanwhile.
+	HasTurn bool `protobuf:"varint,4,opt,name=has_turn,json=hasTurn,proto3" json:"has_turn,omitempty"`
+	// How much of its state the running erasure has rewritten.
+	Percent uint32 `protobuf:"varint,5,opt,name=percent,proto3" json:"percent,omitempty"`
+	// The index of the latest CompactRequest that has succeeded, and the bytes that it has freed.
+	CompactedIndex uint64 `protobuf:"varint,6,opt,name=compacted_index,json=compactedIndex,proto3" json:"compacted_index,omitempty"`
+	FreedBytes     int64  `protobuf:"varint,7,opt,name=freed_bytes,json=freedBytes,proto3" json:"freed_bytes,omitempty"`
+	// The index of the latest CompactRequest that has failed, and why.
+	FailedIndex   uint64 `protobuf:"varint,8,opt,name=failed_index,json=failedIndex,proto3" json:"failed_index,omitempty"`
+	Failure       string `protobuf:"bytes,9,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Erasure) Reset() {
+	*x = Erasure{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Erasure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Erasure) ProtoMessage() {}
+
+func (x *Erasure) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Erasure.ProtoReflect.Descriptor instead.
+func (*Erasure) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Erasure) GetErasedUntil() int64 {
+	if x != nil {
+		return x.ErasedUntil
+	}
+	return 0
+}
+
+func (x *Erasure) GetOverdueSince() int64 {
+	if x != nil && x.OverdueSince != nil {
+		return *x.OverdueSince
+	}
+	return 0
+}
+
+func (x *Erasure) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *Erasure) GetHasTurn() bool {
+	if x != nil {
+		return x.HasTurn
+	}
+	return false
+}
+
+func (x *Erasure) GetPercent() uint32 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
+func (x *Erasure) GetCompactedIndex() uint64 {
+	if x != nil {
+		return x.CompactedIndex
+	}
+	return 0
+}
+
+func (x *Erasure) GetFreedBytes() int64 {
+	if x != nil {
+		return x.FreedBytes
+	}
+	return 0
+}
+
+func (x *Erasure) GetFailedIndex() uint64 {
+	if x != nil {
+		return x.FailedIndex
+	}
+	return 0
+}
+
+func (x *Erasure) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+// CompactRequest asks a node to erase everything before a log index, unless it has done so or is doing so. The answer
+// is the node's Erasure.
+type CompactRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompactRequest) Reset() {
+	*x = CompactRequest{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompactRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompactRequest) ProtoMessage() {}
+
+func (x *CompactRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompactRequest.ProtoReflect.Descriptor instead.
+func (*CompactRequest) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *CompactRequest) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 // RestoreStatus is what a node does for a restore job.
 type RestoreStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1263,7 +1434,7 @@ type RestoreStatus struct {
 
 func (x *RestoreStatus) Reset() {
 	*x = RestoreStatus{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1275,7 +1446,7 @@ func (x *RestoreStatus) String() string {
 func (*RestoreStatus) ProtoMessage() {}
 
 func (x *RestoreStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1288,7 +1459,7 @@ func (x *RestoreStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStatus.ProtoReflect.Descriptor instead.
 func (*RestoreStatus) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{15}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RestoreStatus) GetId() string {
@@ -1340,7 +1511,7 @@ type BufferStatus struct {
 
 func (x *BufferStatus) Reset() {
 	*x = BufferStatus{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1352,7 +1523,7 @@ func (x *BufferStatus) String() string {
 func (*BufferStatus) ProtoMessage() {}
 
 func (x *BufferStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1365,7 +1536,7 @@ func (x *BufferStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BufferStatus.ProtoReflect.Descriptor instead.
 func (*BufferStatus) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{16}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BufferStatus) GetKeyspace() string {
@@ -1430,7 +1601,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1442,7 +1613,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1455,7 +1626,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{17}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JoinRequest) GetId() string {
@@ -1571,7 +1742,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +1754,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +1767,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{18}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -1646,7 +1817,7 @@ type BurnRequest struct {
 
 func (x *BurnRequest) Reset() {
 	*x = BurnRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1829,7 @@ func (x *BurnRequest) String() string {
 func (*BurnRequest) ProtoMessage() {}
 
 func (x *BurnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1842,7 @@ func (x *BurnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnRequest.ProtoReflect.Descriptor instead.
 func (*BurnRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BurnRequest) GetFloors() []*pb.Floor {
@@ -1721,7 +1892,7 @@ type LeaseRow struct {
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1733,7 +1904,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1746,7 +1917,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LeaseRow) GetTier() uint32 {
@@ -1794,7 +1965,7 @@ type BurnResponse struct {
 
 func (x *BurnResponse) Reset() {
 	*x = BurnResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1806,7 +1977,7 @@ func (x *BurnResponse) String() string {
 func (*BurnResponse) ProtoMessage() {}
 
 func (x *BurnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1819,7 +1990,7 @@ func (x *BurnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurnResponse.ProtoReflect.Descriptor instead.
 func (*BurnResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BurnResponse) GetRefused() []string {
@@ -1889,7 +2060,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +2072,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[22]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +2085,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{22}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1939,7 +2110,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2122,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[23]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2135,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{23}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 type TransferRequest struct {
@@ -1977,7 +2148,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1989,7 +2160,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[24]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2002,7 +2173,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{24}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -2020,7 +2191,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2032,7 +2203,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[25]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2045,7 +2216,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{25}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{27}
 }
 
 // MemberList describes the member list that a node's raft uses.
@@ -2066,7 +2237,7 @@ type MemberList struct {
 
 func (x *MemberList) Reset() {
 	*x = MemberList{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2249,7 @@ func (x *MemberList) String() string {
 func (*MemberList) ProtoMessage() {}
 
 func (x *MemberList) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[26]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2262,7 @@ func (x *MemberList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberList.ProtoReflect.Descriptor instead.
 func (*MemberList) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{26}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MemberList) GetIndex() uint64 {
@@ -2224,7 +2395,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x10ClosedPortsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_write_ms\"\xe4\x05\n" +
+	"\t_write_ms\"\x97\x06\n" +
 	"\x06Report\x12\x1b\n" +
 	"\tdisk_free\x18\x01 \x01(\x03R\bdiskFree\x12\x1d\n" +
 	"\n" +
@@ -2241,13 +2412,28 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\rlast_log_drop\x18\x16 \x01(\x03H\x03R\vlastLogDrop\x88\x01\x01\x12\x16\n" +
 	"\x06damage\x18\x17 \x01(\tR\x06damage\x12;\n" +
 	"\x17cluster_certificate_due\x18\x19 \x01(\x03H\x04R\x15clusterCertificateDue\x88\x01\x01\x125\n" +
-	"\x14http_certificate_due\x18\x1a \x01(\x03H\x05R\x12httpCertificateDue\x88\x01\x01B\x0e\n" +
+	"\x14http_certificate_due\x18\x1a \x01(\x03H\x05R\x12httpCertificateDue\x88\x01\x01\x121\n" +
+	"\aerasure\x18\x1e \x01(\v2\x17.kgs.cluster.v1.ErasureR\aerasureB\x0e\n" +
 	"\f_last_backupB\x1b\n" +
 	"\x19_cluster_certificate_endsB\x18\n" +
 	"\x16_http_certificate_endsB\x10\n" +
 	"\x0e_last_log_dropB\x1a\n" +
 	"\x18_cluster_certificate_dueB\x17\n" +
-	"\x15_http_certificate_dueJ\x04\b\x18\x10\x19\"\x87\x01\n" +
+	"\x15_http_certificate_dueJ\x04\b\x18\x10\x19\"\xbe\x02\n" +
+	"\aErasure\x12!\n" +
+	"\ferased_until\x18\x01 \x01(\x03R\verasedUntil\x12(\n" +
+	"\roverdue_since\x18\x02 \x01(\x03H\x00R\foverdueSince\x88\x01\x01\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x19\n" +
+	"\bhas_turn\x18\x04 \x01(\bR\ahasTurn\x12\x18\n" +
+	"\apercent\x18\x05 \x01(\rR\apercent\x12'\n" +
+	"\x0fcompacted_index\x18\x06 \x01(\x04R\x0ecompactedIndex\x12\x1f\n" +
+	"\vfreed_bytes\x18\a \x01(\x03R\n" +
+	"freedBytes\x12!\n" +
+	"\ffailed_index\x18\b \x01(\x04R\vfailedIndex\x12\x18\n" +
+	"\afailure\x18\t \x01(\tR\afailureB\x10\n" +
+	"\x0e_overdue_since\"&\n" +
+	"\x0eCompactRequest\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +
@@ -2344,7 +2530,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -2361,66 +2547,69 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*StatusRequest)(nil),     // 12: kgs.cluster.v1.StatusRequest
 	(*StatusResponse)(nil),    // 13: kgs.cluster.v1.StatusResponse
 	(*Report)(nil),            // 14: kgs.cluster.v1.Report
-	(*RestoreStatus)(nil),     // 15: kgs.cluster.v1.RestoreStatus
-	(*BufferStatus)(nil),      // 16: kgs.cluster.v1.BufferStatus
-	(*JoinRequest)(nil),       // 17: kgs.cluster.v1.JoinRequest
-	(*JoinResponse)(nil),      // 18: kgs.cluster.v1.JoinResponse
-	(*BurnRequest)(nil),       // 19: kgs.cluster.v1.BurnRequest
-	(*LeaseRow)(nil),          // 20: kgs.cluster.v1.LeaseRow
-	(*BurnResponse)(nil),      // 21: kgs.cluster.v1.BurnResponse
-	(*RemoveRequest)(nil),     // 22: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 23: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 24: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 25: kgs.cluster.v1.TransferResponse
-	(*MemberList)(nil),        // 26: kgs.cluster.v1.MemberList
-	nil,                       // 27: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
-	nil,                       // 28: kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	nil,                       // 29: kgs.cluster.v1.BurnResponse.BurnedEntry
-	nil,                       // 30: kgs.cluster.v1.BurnResponse.WaitingEntry
-	(*pb.Command)(nil),        // 31: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 32: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 33: kgs.fsm.v1.Grant
-	(*pb.Floor)(nil),          // 34: kgs.fsm.v1.Floor
-	(*pb.ForeignKeys)(nil),    // 35: kgs.fsm.v1.ForeignKeys
-	(*pb.CodeReport)(nil),     // 36: kgs.fsm.v1.CodeReport
-	(*pb.ExcludeKeys)(nil),    // 37: kgs.fsm.v1.ExcludeKeys
-	(*pb.Used)(nil),           // 38: kgs.fsm.v1.Used
+	(*Erasure)(nil),           // 15: kgs.cluster.v1.Erasure
+	(*CompactRequest)(nil),    // 16: kgs.cluster.v1.CompactRequest
+	(*RestoreStatus)(nil),     // 17: kgs.cluster.v1.RestoreStatus
+	(*BufferStatus)(nil),      // 18: kgs.cluster.v1.BufferStatus
+	(*JoinRequest)(nil),       // 19: kgs.cluster.v1.JoinRequest
+	(*JoinResponse)(nil),      // 20: kgs.cluster.v1.JoinResponse
+	(*BurnRequest)(nil),       // 21: kgs.cluster.v1.BurnRequest
+	(*LeaseRow)(nil),          // 22: kgs.cluster.v1.LeaseRow
+	(*BurnResponse)(nil),      // 23: kgs.cluster.v1.BurnResponse
+	(*RemoveRequest)(nil),     // 24: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 25: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 26: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 27: kgs.cluster.v1.TransferResponse
+	(*MemberList)(nil),        // 28: kgs.cluster.v1.MemberList
+	nil,                       // 29: kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	nil,                       // 30: kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	nil,                       // 31: kgs.cluster.v1.BurnResponse.BurnedEntry
+	nil,                       // 32: kgs.cluster.v1.BurnResponse.WaitingEntry
+	(*pb.Command)(nil),        // 33: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 34: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 35: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 36: kgs.fsm.v1.Floor
+	(*pb.ForeignKeys)(nil),    // 37: kgs.fsm.v1.ForeignKeys
+	(*pb.CodeReport)(nil),     // 38: kgs.fsm.v1.CodeReport
+	(*pb.ExcludeKeys)(nil),    // 39: kgs.fsm.v1.ExcludeKeys
+	(*pb.Used)(nil),           // 40: kgs.fsm.v1.Used
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	31, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	33, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	32, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	34, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	33, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
-	16, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
-	26, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
-	27, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
+	35, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	18, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
+	28, // 9: kgs.cluster.v1.StatusResponse.members:type_name -> kgs.cluster.v1.MemberList
+	29, // 10: kgs.cluster.v1.StatusResponse.closed_ports:type_name -> kgs.cluster.v1.StatusResponse.ClosedPortsEntry
 	14, // 11: kgs.cluster.v1.StatusResponse.report:type_name -> kgs.cluster.v1.Report
-	15, // 12: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	34, // 13: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
-	35, // 14: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	36, // 15: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	20, // 16: kgs.cluster.v1.JoinRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
-	37, // 17: kgs.cluster.v1.JoinRequest.exclusions:type_name -> kgs.fsm.v1.ExcludeKeys
-	21, // 18: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
-	28, // 19: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
-	34, // 20: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
-	35, // 21: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
-	36, // 22: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
-	20, // 23: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
-	37, // 24: kgs.cluster.v1.BurnRequest.exclusions:type_name -> kgs.fsm.v1.ExcludeKeys
-	38, // 25: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
-	29, // 26: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
-	30, // 27: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
-	20, // 28: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
-	29, // [29:29] is the sub-list for method output_type
-	29, // [29:29] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	17, // 12: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
+	15, // 13: kgs.cluster.v1.Report.erasure:type_name -> kgs.cluster.v1.Erasure
+	36, // 14: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	37, // 15: kgs.cluster.v1.JoinRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	38, // 16: kgs.cluster.v1.JoinRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	22, // 17: kgs.cluster.v1.JoinRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	39, // 18: kgs.cluster.v1.JoinRequest.exclusions:type_name -> kgs.fsm.v1.ExcludeKeys
+	23, // 19: kgs.cluster.v1.JoinResponse.burn:type_name -> kgs.cluster.v1.BurnResponse
+	30, // 20: kgs.cluster.v1.JoinResponse.entry_hashes:type_name -> kgs.cluster.v1.JoinResponse.EntryHashesEntry
+	36, // 21: kgs.cluster.v1.BurnRequest.floors:type_name -> kgs.fsm.v1.Floor
+	37, // 22: kgs.cluster.v1.BurnRequest.keys:type_name -> kgs.fsm.v1.ForeignKeys
+	38, // 23: kgs.cluster.v1.BurnRequest.codes:type_name -> kgs.fsm.v1.CodeReport
+	22, // 24: kgs.cluster.v1.BurnRequest.leases:type_name -> kgs.cluster.v1.LeaseRow
+	39, // 25: kgs.cluster.v1.BurnRequest.exclusions:type_name -> kgs.fsm.v1.ExcludeKeys
+	40, // 26: kgs.cluster.v1.LeaseRow.used:type_name -> kgs.fsm.v1.Used
+	31, // 27: kgs.cluster.v1.BurnResponse.burned:type_name -> kgs.cluster.v1.BurnResponse.BurnedEntry
+	32, // 28: kgs.cluster.v1.BurnResponse.waiting:type_name -> kgs.cluster.v1.BurnResponse.WaitingEntry
+	22, // 29: kgs.cluster.v1.BurnResponse.shared_leases:type_name -> kgs.cluster.v1.LeaseRow
+	30, // [30:30] is the sub-list for method output_type
+	30, // [30:30] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -2430,13 +2619,14 @@ func file_cluster_pb_rpc_proto_init() {
 	}
 	file_cluster_pb_rpc_proto_msgTypes[13].OneofWrappers = []any{}
 	file_cluster_pb_rpc_proto_msgTypes[14].OneofWrappers = []any{}
+	file_cluster_pb_rpc_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -40,7 +40,7 @@ var notRun = []string{
 	"kgs webhooks create", "kgs webhooks get", "kgs webhooks update", "kgs webhooks test", "kgs webhooks pause",
 	"kgs webhooks resume", "kgs webhooks rotate", "kgs webhooks discard-backlog", "kgs webhooks delete",
 	"kgs serve", "kgs dev", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs cluster transfer-leader", "kgs cluster recover",
-	"kgs cluster init", "kgs cluster replace", "kgs cluster rejoin", "kgs cluster resume", "kgs cluster check", "kgs cluster drill", "kgs token recover",
+	"kgs cluster init", "kgs cluster compact", "kgs cluster replace", "kgs cluster rejoin", "kgs cluster resume", "kgs cluster check", "kgs cluster drill", "kgs token recover",
 	"kgs codes verify", "kgs codes redeem", "kgs codes undo", "kgs codes revoke", "kgs codes update",
 	"kgs token revoke", "kgs keys exclude", "kgs links import", "kgs links restore", "kgs links watch", "kgs snapshot restore", "kgs bench keys", "kgs bench create", "kgs bench batch", "kgs bench redirect", "kgs bench mixed",
 }

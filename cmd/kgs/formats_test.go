@@ -76,6 +76,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs status":                  {"", "GET /v1/cluster"},
 	"kgs cluster status":          {"", "GET /v1/cluster"},
 	"kgs cluster resume":          {"--yes", ""},
+	"kgs cluster compact":         {"", ""},
 	"kgs cluster clock":           {"", "GET /v1/cluster"},
 	"kgs cluster transfer-leader": {"n2", "POST /v1/cluster/transfer"},
 	"kgs token create":            {"--role read", "POST /v1/tokens"},

@@ -5450,9 +5450,11 @@ type Restored struct {
 	// The backup is from another cluster, whose key spaces have replaced those of this one.
 	Adopted bool `protobuf:"varint,1,opt,name=adopted,proto3" json:"adopted,omitempty"`
 	// Number of links after the restore, and number of links that were removed.
-	Links     uint64              `protobuf:"varint,2,opt,name=links,proto3" json:"links,omitempty"`
-	LinksLost uint64              `protobuf:"varint,3,opt,name=links_lost,json=linksLost,proto3" json:"links_lost,omitempty"`
-	Keyspaces []*RestoredKeyspace `protobuf:"bytes,4,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
+	Links     uint64 `protobuf:"varint,2,opt,name=links,proto3" json:"links,omitempty"`
+	LinksLost uint64 `protobuf:"varint,3,opt,name=links_lost,json=linksLost,proto3" json:"links_lost,omitempty"`
+	// Links that were deleted, and that the backup has brought back. From command set 22 on.
+	LinksUndeleted uint64              `protobuf:"varint,195,opt,name=links_undeleted,json=linksUndeleted,proto3" json:"links_undeleted,omitempty"`
+	Keyspaces      []*RestoredKeyspace `protobuf:"bytes,4,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
 	// As in RecoverCluster.
 	Disaster      bool `protobuf:"varint,157,opt,name=disaster,proto3" json:"disaster,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5506,6 +5508,13 @@ func (x *Restored) GetLinks() uint64 {
 func (x *Restored) GetLinksLost() uint64 {
 	if x != nil {
 		return x.LinksLost
+	}
+	return 0
+}
+
+func (x *Restored) GetLinksUndeleted() uint64 {
+	if x != nil {
+		return x.LinksUndeleted
 	}
 	return 0
 }
@@ -6088,12 +6097,13 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
 	"\fWaitingEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xb2\x01\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xdc\x01\n" +
 	"\bRestored\x12\x18\n" +
 	"\aadopted\x18\x01 \x01(\bR\aadopted\x12\x14\n" +
 	"\x05links\x18\x02 \x01(\x04R\x05links\x12\x1d\n" +
 	"\n" +
-	"links_lost\x18\x03 \x01(\x04R\tlinksLost\x12:\n" +
+	"links_lost\x18\x03 \x01(\x04R\tlinksLost\x12(\n" +
+	"\x0flinks_undeleted\x18\xc3\x01 \x01(\x04R\x0elinksUndeleted\x12:\n" +
 	"\tkeyspaces\x18\x04 \x03(\v2\x1c.kgs.fsm.v1.RestoredKeyspaceR\tkeyspaces\x12\x1b\n" +
 	"\bdisaster\x18\x9d\x01 \x01(\bR\bdisaster\"\xaa\x01\n" +
 	"\x10RestoredKeyspace\x12\x12\n" +

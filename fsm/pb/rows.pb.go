@@ -2051,8 +2051,10 @@ type ClusterState struct {
 	// The last log index at which the losing side of a split brain reported an exclusion that this side lacked, of a
 	// key that this side had used in a small key space. The other side may have been told that the key is in use.
 	OverlapReportedAt uint64 `protobuf:"varint,158,opt,name=overlap_reported_at,json=overlapReportedAt,proto3" json:"overlap_reported_at,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// When links were deleted or edited, oldest first. From command set 22 on.
+	ErasurePeriods []*ErasurePeriod `protobuf:"bytes,195,rep,name=erasure_periods,json=erasurePeriods,proto3" json:"erasure_periods,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterState) Reset() {
@@ -2302,6 +2304,68 @@ func (x *ClusterState) GetOverlapReportedAt() uint64 {
 	return 0
 }
 
+func (x *ClusterState) GetErasurePeriods() []*ErasurePeriod {
+	if x != nil {
+		return x.ErasurePeriods
+	}
+	return nil
+}
+
+// ErasurePeriod is the first and the last of some changes that leave old text of links on the nodes' disks, by the
+// replicated clock. See package erasure.
+type ErasurePeriod struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 if the period begins before command set 22, which has not recorded such changes.
+	First         int64 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
+	Last          int64 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasurePeriod) Reset() {
+	*x = ErasurePeriod{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasurePeriod) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasurePeriod) ProtoMessage() {}
+
+func (x *ErasurePeriod) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasurePeriod.ProtoReflect.Descriptor instead.
+func (*ErasurePeriod) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ErasurePeriod) GetFirst() int64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ErasurePeriod) GetLast() int64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
 // Disaster says what the unconfirmed disasters have lost, where no other row shows it.
 type Disaster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2316,7 +2380,7 @@ type Disaster struct {
 
 func (x *Disaster) Reset() {
 	*x = Disaster{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2328,7 +2392,7 @@ func (x *Disaster) String() string {
 func (*Disaster) ProtoMessage() {}
 
 func (x *Disaster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2341,7 +2405,7 @@ func (x *Disaster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disaster.ProtoReflect.Descriptor instead.
 func (*Disaster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Disaster) GetLostNodes() []string {
@@ -2376,7 +2440,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[17]
+	mi := &file_fsm_pb_rows_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2452,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[17]
+	mi := &file_fsm_pb_rows_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2465,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Pause) GetDownSince() int64 {
@@ -2438,7 +2502,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[18]
+	mi := &file_fsm_pb_rows_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2450,7 +2514,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[18]
+	mi := &file_fsm_pb_rows_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2463,7 +2527,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Recovery) GetIndex() uint64 {
@@ -2514,7 +2578,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[19]
+	mi := &file_fsm_pb_rows_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2590,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[19]
+	mi := &file_fsm_pb_rows_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2603,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Losses) GetCount() uint64 {
@@ -2579,7 +2643,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[20]
+	mi := &file_fsm_pb_rows_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2591,7 +2655,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[20]
+	mi := &file_fsm_pb_rows_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2604,7 +2668,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Session) GetAnswered() uint64 {
@@ -2642,7 +2706,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[21]
+	mi := &file_fsm_pb_rows_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2718,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[21]
+	mi := &file_fsm_pb_rows_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2731,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Answers) GetTerm() uint64 {
@@ -2705,7 +2769,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[22]
+	mi := &file_fsm_pb_rows_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +2781,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[22]
+	mi := &file_fsm_pb_rows_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2730,7 +2794,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Answer) GetSeq() uint64 {
@@ -2771,7 +2835,7 @@ type IdempotencyRecord struct {
 
 func (x *IdempotencyRecord) Reset() {
 	*x = IdempotencyRecord{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[23]
+	mi := &file_fsm_pb_rows_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2783,7 +2847,7 @@ func (x *IdempotencyRecord) String() string {
 func (*IdempotencyRecord) ProtoMessage() {}
 
 func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[23]
+	mi := &file_fsm_pb_rows_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2796,7 +2860,7 @@ func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyRecord.ProtoReflect.Descriptor instead.
 func (*IdempotencyRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *IdempotencyRecord) GetFingerprint() []byte {
@@ -2847,7 +2911,7 @@ type Staged struct {
 
 func (x *Staged) Reset() {
 	*x = Staged{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[24]
+	mi := &file_fsm_pb_rows_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +2923,7 @@ func (x *Staged) String() string {
 func (*Staged) ProtoMessage() {}
 
 func (x *Staged) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[24]
+	mi := &file_fsm_pb_rows_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +2936,7 @@ func (x *Staged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Staged.ProtoReflect.Descriptor instead.
 func (*Staged) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Staged) GetRestore() string {
@@ -2908,7 +2972,7 @@ type RevokedToken struct {
 
 func (x *RevokedToken) Reset() {
 	*x = RevokedToken{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[25]
+	mi := &file_fsm_pb_rows_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +2984,7 @@ func (x *RevokedToken) String() string {
 func (*RevokedToken) ProtoMessage() {}
 
 func (x *RevokedToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[25]
+	mi := &file_fsm_pb_rows_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +2997,7 @@ func (x *RevokedToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedToken.ProtoReflect.Descriptor instead.
 func (*RevokedToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RevokedToken) GetId() string {
@@ -2974,7 +3038,7 @@ type EarlierSecret struct {
 
 func (x *EarlierSecret) Reset() {
 	*x = EarlierSecret{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[26]
+	mi := &file_fsm_pb_rows_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3050,7 @@ func (x *EarlierSecret) String() string {
 func (*EarlierSecret) ProtoMessage() {}
 
 func (x *EarlierSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[26]
+	mi := &file_fsm_pb_rows_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3063,7 @@ func (x *EarlierSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EarlierSecret.ProtoReflect.Descriptor instead.
 func (*EarlierSecret) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *EarlierSecret) GetSecret() []byte {
@@ -3072,7 +3136,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[27]
+	mi := &file_fsm_pb_rows_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +3148,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[27]
+	mi := &file_fsm_pb_rows_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3097,7 +3161,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -3464,7 +3528,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x0emore_keyspaces\x18z \x03(\tR\rmoreKeyspaces\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
 	"\bcheckout\x18y \x01(\bR\bcheckout\x12\x1a\n" +
-	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xaf\t\n" +
+	"\bsupplied\x18\a \x01(\bR\bsupplied\"\xf4\t\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -3504,7 +3568,11 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x12last_unsplit_lease\x18\x18 \x01(\x04R\x10lastUnsplitLease\x12-\n" +
 	"\x12keyspaces_in_doubt\x18\x9d\x01 \x01(\bR\x10keyspacesInDoubt\x121\n" +
 	"\bdisaster\x18\xb9\x01 \x01(\v2\x14.kgs.fsm.v1.DisasterR\bdisaster\x12/\n" +
-	"\x13overlap_reported_at\x18\x9e\x01 \x01(\x04R\x11overlapReportedAt\"o\n" +
+	"\x13overlap_reported_at\x18\x9e\x01 \x01(\x04R\x11overlapReportedAt\x12C\n" +
+	"\x0ferasure_periods\x18\xc3\x01 \x03(\v2\x19.kgs.fsm.v1.ErasurePeriodR\x0eerasurePeriods\"9\n" +
+	"\rErasurePeriod\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\x03R\x05first\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\x03R\x04last\"o\n" +
 	"\bDisaster\x12\x1d\n" +
 	"\n" +
 	"lost_nodes\x18\x01 \x03(\tR\tlostNodes\x12\x1f\n" +
@@ -3620,7 +3688,7 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
@@ -3641,21 +3709,22 @@ var file_fsm_pb_rows_proto_goTypes = []any{
 	(*Node)(nil),              // 16: kgs.fsm.v1.Node
 	(*Token)(nil),             // 17: kgs.fsm.v1.Token
 	(*ClusterState)(nil),      // 18: kgs.fsm.v1.ClusterState
-	(*Disaster)(nil),          // 19: kgs.fsm.v1.Disaster
-	(*Pause)(nil),             // 20: kgs.fsm.v1.Pause
-	(*Recovery)(nil),          // 21: kgs.fsm.v1.Recovery
-	(*Losses)(nil),            // 22: kgs.fsm.v1.Losses
-	(*Session)(nil),           // 23: kgs.fsm.v1.Session
-	(*Answers)(nil),           // 24: kgs.fsm.v1.Answers
-	(*Answer)(nil),            // 25: kgs.fsm.v1.Answer
-	(*IdempotencyRecord)(nil), // 26: kgs.fsm.v1.IdempotencyRecord
-	(*Staged)(nil),            // 27: kgs.fsm.v1.Staged
-	(*RevokedToken)(nil),      // 28: kgs.fsm.v1.RevokedToken
-	(*EarlierSecret)(nil),     // 29: kgs.fsm.v1.EarlierSecret
-	(*BackupHeader)(nil),      // 30: kgs.fsm.v1.BackupHeader
-	nil,                       // 31: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 32: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 33: kgs.fsm.v1.Visits.SystemsEntry
+	(*ErasurePeriod)(nil),     // 19: kgs.fsm.v1.ErasurePeriod
+	(*Disaster)(nil),          // 20: kgs.fsm.v1.Disaster
+	(*Pause)(nil),             // 21: kgs.fsm.v1.Pause
+	(*Recovery)(nil),          // 22: kgs.fsm.v1.Recovery
+	(*Losses)(nil),            // 23: kgs.fsm.v1.Losses
+	(*Session)(nil),           // 24: kgs.fsm.v1.Session
+	(*Answers)(nil),           // 25: kgs.fsm.v1.Answers
+	(*Answer)(nil),            // 26: kgs.fsm.v1.Answer
+	(*IdempotencyRecord)(nil), // 27: kgs.fsm.v1.IdempotencyRecord
+	(*Staged)(nil),            // 28: kgs.fsm.v1.Staged
+	(*RevokedToken)(nil),      // 29: kgs.fsm.v1.RevokedToken
+	(*EarlierSecret)(nil),     // 30: kgs.fsm.v1.EarlierSecret
+	(*BackupHeader)(nil),      // 31: kgs.fsm.v1.BackupHeader
+	nil,                       // 32: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 33: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 34: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	2,  // 0: kgs.fsm.v1.Keyspace.seal:type_name -> kgs.fsm.v1.Keyspace.Seal
@@ -3664,26 +3733,27 @@ var file_fsm_pb_rows_proto_depIdxs = []int32{
 	6,  // 3: kgs.fsm.v1.Tally.samples:type_name -> kgs.fsm.v1.Sample
 	0,  // 4: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
 	10, // 5: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
-	31, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	32, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	33, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	32, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	33, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	34, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
 	1,  // 9: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
-	21, // 10: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	20, // 11: kgs.fsm.v1.ClusterState.pause:type_name -> kgs.fsm.v1.Pause
-	29, // 12: kgs.fsm.v1.ClusterState.earlier_receipt_secrets:type_name -> kgs.fsm.v1.EarlierSecret
-	19, // 13: kgs.fsm.v1.ClusterState.disaster:type_name -> kgs.fsm.v1.Disaster
-	22, // 14: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
-	25, // 15: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
-	3,  // 16: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	21, // 17: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
-	28, // 18: kgs.fsm.v1.BackupHeader.revoked_tokens:type_name -> kgs.fsm.v1.RevokedToken
-	12, // 19: kgs.fsm.v1.BackupHeader.hosts:type_name -> kgs.fsm.v1.Hosts
-	29, // 20: kgs.fsm.v1.BackupHeader.receipt_secrets:type_name -> kgs.fsm.v1.EarlierSecret
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	22, // 10: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
+	21, // 11: kgs.fsm.v1.ClusterState.pause:type_name -> kgs.fsm.v1.Pause
+	30, // 12: kgs.fsm.v1.ClusterState.earlier_receipt_secrets:type_name -> kgs.fsm.v1.EarlierSecret
+	20, // 13: kgs.fsm.v1.ClusterState.disaster:type_name -> kgs.fsm.v1.Disaster
+	19, // 14: kgs.fsm.v1.ClusterState.erasure_periods:type_name -> kgs.fsm.v1.ErasurePeriod
+	23, // 15: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
+	26, // 16: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	3,  // 17: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	22, // 18: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	29, // 19: kgs.fsm.v1.BackupHeader.revoked_tokens:type_name -> kgs.fsm.v1.RevokedToken
+	12, // 20: kgs.fsm.v1.BackupHeader.hosts:type_name -> kgs.fsm.v1.Hosts
+	30, // 21: kgs.fsm.v1.BackupHeader.receipt_secrets:type_name -> kgs.fsm.v1.EarlierSecret
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_rows_proto_init() }
@@ -3699,7 +3769,7 @@ func file_fsm_pb_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

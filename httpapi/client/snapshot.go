@@ -87,12 +87,16 @@ func (b *headerBuffer) Write(p []byte) (int, error) {
 
 // Restored is the result of a restore.
 type Restored struct {
-	Index     uint64             `json:"index"`
-	Backup    BackupOrigin       `json:"backup"`
-	Adopted   bool               `json:"adopted"`            // the backup came from another cluster
-	Disaster  bool               `json:"disaster,omitempty"` // writes may be lost, so small key spaces are suspended
-	Links     uint64             `json:"links"`
-	LinksLost uint64             `json:"links_lost"` // links that existed before and are not in the backup
+	Index     uint64       `json:"index"`
+	Backup    BackupOrigin `json:"backup"`
+	Adopted   bool         `json:"adopted"`            // the backup came from another cluster
+	Disaster  bool         `json:"disaster,omitempty"` // writes may be lost, so small key spaces are suspended
+	Links     uint64       `json:"links"`
+	LinksLost uint64       `json:"links_lost"` // links that existed before and are not in the backup
+
+	// LinksUndeleted counts the deleted links that the backup has brought back.
+	LinksUndeleted uint64 `json:"links_undeleted,omitempty"`
+
 	Keyspaces []RestoredKeyspace `json:"keyspaces"`
 	Warnings  []string           `json:"warnings,omitempty"`
 	Meta      Meta               `json:"-"`

@@ -78,7 +78,9 @@ func (l *loader) state() error {
 	return each(l.rows, store.Meta, nil, func(key, value []byte) error {
 		switch string(key) {
 		case "state":
-			return proto.Unmarshal(value, l.State)
+			err := proto.Unmarshal(value, l.State)
+			l.State.ErasurePeriods = nil // they depend on the queues of webhooks, which the model lacks
+			return err
 		case "hosts":
 			return proto.Unmarshal(value, l.Hosts)
 		case "restores":

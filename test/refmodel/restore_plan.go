@@ -75,6 +75,11 @@ func (m *Model) planRestore(op *pb.RestoreBackup, b *backup) *restorePlan {
 	}
 
 	p.links, p.told.LinksLost = m.mergeLinks(b)
+	for key, link := range m.Links {
+		if m.since(22) && link.DeletedAt != 0 && p.links[key].DeletedAt == 0 {
+			p.told.LinksUndeleted++
+		}
+	}
 	return p
 }
 

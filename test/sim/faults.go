@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // fault is one thing that a nemesis does. It is over when run returns.
@@ -230,6 +232,17 @@ var (
 	snapshotNow = &fault{name: "a snapshot", run: func(n *nemesis, name string) {
 		if p := n.either(); p != nil {
 			err := p.node.Snapshot()
+			n.w.note("%s: %s: %v", name, p.member.id, err)
+			n.struck = err == nil
+		}
+	}}
+	// compaction does not wait for the members, so the next faults strike while they erase.
+	compaction = &fault{name: "a compaction", run: func(n *nemesis, name string) {
+		if p := n.either(); p != nil {
+			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			defer cancel()
+
+			err := harness.StartCompaction(ctx, p.node)
 			n.w.note("%s: %s: %v", name, p.member.id, err)
 			n.struck = err == nil
 		}

@@ -16,14 +16,14 @@ var profiles = []profile{
 		overlap: true,
 		faults: []weighted{{killLeader, 24}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 3}, {powerLossAll, 2}, {stopLeader, 2},
 			{isolateLeader, 3}, {isolateFollower, 2}, {deafLeader, 2}, {muteLeader, 2}, {bridge, 2}, {halves, 2}, {flapping, 2}, {slowLinks, 2}, {poorLinks, 2}, {resets, 2},
-			{hungDisk, 2}, {slowDisk, 2}, {failingDisk, 2}, {brokenDisk, 2}, {fullDisks, 1}, {frozen, 3}, {snapshotNow, 3}, {clockJump, 2}, {setClock, 2},
+			{hungDisk, 2}, {slowDisk, 2}, {failingDisk, 2}, {brokenDisk, 2}, {fullDisks, 1}, {frozen, 3}, {snapshotNow, 3}, {compaction, 2}, {clockJump, 2}, {setClock, 2},
 			{transfer, 3}, {transferAndCut, 2}, {transferTo, 2}, {addNode, 1}, {removeNode, 1}, {replaceNode, 1}},
 	},
 	// Crashes and power losses in a healthy cluster. Clients of other nodes must see no error.
 	{
 		name:   "one death at a time",
 		calm:   true,
-		faults: []weighted{{killLeader, 16}, {killFollower, 2}, {powerLoss, 3}, {snapshotNow, 2}, {wrongClock, 4}},
+		faults: []weighted{{killLeader, 16}, {killFollower, 2}, {powerLoss, 3}, {snapshotNow, 2}, {compaction, 2}, {wrongClock, 4}},
 	},
 	// Clients pause during faults, so that logs differ by few entries.
 	{
@@ -39,7 +39,7 @@ var profiles = []profile{
 		calm:     true,
 		graceful: true,
 		audited:  true,
-		faults:   []weighted{{transfer, 5}, {stopLeader, 4}, {rollingRestart, 1}, {snapshotNow, 2}, {clockJump, 1}, {setClock, 1}},
+		faults:   []weighted{{transfer, 5}, {stopLeader, 4}, {rollingRestart, 1}, {snapshotNow, 2}, {compaction, 2}, {clockJump, 1}, {setClock, 1}},
 	},
 	// Links that are cut, one-way, flapping, slow or lossy.
 	{
@@ -55,34 +55,34 @@ var profiles = []profile{
 		name:     "disks",
 		badStart: true,
 		overlap:  true,
-		faults:   []weighted{{killLeader, 14}, {powerLoss, 5}, {powerLossAll, 3}, {hungDisk, 3}, {slowDisk, 2}, {failingDisk, 3}, {brokenDisk, 3}, {fullDisks, 2}, {transfer, 2}, {frozen, 4}, {snapshotNow, 3}},
+		faults:   []weighted{{killLeader, 14}, {powerLoss, 5}, {powerLossAll, 3}, {hungDisk, 3}, {slowDisk, 2}, {failingDisk, 3}, {brokenDisk, 3}, {fullDisks, 2}, {transfer, 2}, {frozen, 4}, {snapshotNow, 3}, {compaction, 2}},
 	},
 	// Restores while leaders fail.
 	{
 		name:     "restores",
 		overlap:  true,
 		restores: true,
-		faults:   []weighted{{killLeader, 10}, {backup, 4}, {restoreBackup, 2}, {powerLoss, 2}, {isolateLeader, 2}, {transfer, 2}, {snapshotNow, 2}, {killAll, 1}},
+		faults:   []weighted{{killLeader, 10}, {backup, 4}, {restoreBackup, 2}, {powerLoss, 2}, {isolateLeader, 2}, {transfer, 2}, {snapshotNow, 2}, {compaction, 2}, {killAll, 1}},
 	},
 	// The power fails everywhere. Some nodes return with empty, old or damaged disks.
 	{
 		name:   "outages",
 		quiet:  true,
-		faults: []weighted{{outage, 8}, {promoted, 2}, {renewDisk, 3}, {rejoin, 3}, {snapshotNow, 2}, {stopLeader, 1}, {killLeader, 2}, {transfer, 1}},
+		faults: []weighted{{outage, 8}, {promoted, 2}, {renewDisk, 3}, {rejoin, 3}, {snapshotNow, 2}, {compaction, 2}, {stopLeader, 1}, {killLeader, 2}, {transfer, 1}},
 	},
 	// A majority is lost, and returns after the recovery.
 	{
 		name:     "recoveries",
 		restores: true,
 		sizes:    []int{2, 3, 3, 4, 5},
-		faults:   []weighted{{lostMajority, 2}, {killLeader, 3}, {outage, 1}, {renewDisk, 1}, {powerLoss, 2}, {snapshotNow, 3}, {transfer, 1}},
+		faults:   []weighted{{lostMajority, 2}, {killLeader, 3}, {outage, 1}, {renewDisk, 1}, {powerLoss, 2}, {snapshotNow, 3}, {compaction, 2}, {transfer, 1}},
 	},
 	// Several admins change the members at once.
 	{
 		name:     "admins",
 		badStart: true,
 		sizes:    []int{1, 2, 3, 4, 4},
-		faults:   []weighted{{admins, 8}, {renewUnnoticed, 2}, {killLeader, 1}, {transfer, 1}, {snapshotNow, 1}},
+		faults:   []weighted{{admins, 8}, {renewUnnoticed, 2}, {killLeader, 1}, {transfer, 1}, {snapshotNow, 1}, {compaction, 2}},
 	},
 	// Nodes join and leave while leaders die.
 	{
@@ -90,14 +90,14 @@ var profiles = []profile{
 		domains: true,
 		webhook: true,
 		overlap: true,
-		faults:  []weighted{{killLeader, 16}, {killFollower, 2}, {isolateLeader, 2}, {addNode, 3}, {addReplica, 1}, {removeJoiner, 3}, {removeNode, 3}, {replaceNode, 3}, {transfer, 2}, {snapshotNow, 2}},
+		faults:  []weighted{{killLeader, 16}, {killFollower, 2}, {isolateLeader, 2}, {addNode, 3}, {addReplica, 1}, {removeJoiner, 3}, {removeNode, 3}, {replaceNode, 3}, {transfer, 2}, {snapshotNow, 2}, {compaction, 2}},
 	},
 	// Days or months pass, with one clock a year off.
 	{
 		name:   "wrong clocks",
 		calm:   true,
 		users:  true,
-		faults: []weighted{{ages, 6}, {wrongClock, 6}, {killLeader, 6}, {powerLoss, 2}, {transfer, 2}, {snapshotNow, 2}},
+		faults: []weighted{{ages, 6}, {wrongClock, 6}, {killLeader, 6}, {powerLoss, 2}, {transfer, 2}, {snapshotNow, 2}, {compaction, 2}},
 	},
 	// Days or months pass, so that keys, tokens and links expire.
 	{
@@ -106,7 +106,7 @@ var profiles = []profile{
 		webhook: true,
 		overlap: true,
 		users:   true,
-		faults:  []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}},
+		faults:  []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}, {compaction, 2}},
 	},
 	// One chosen write or sync fails, hangs, or meets a power loss.
 	{
@@ -136,6 +136,6 @@ var profiles = []profile{
 		apart:   true,
 		overlap: true,
 		faults: []weighted{{apart, 2}, {killLeader, 8}, {killFollower, 2}, {powerLoss, 3}, {powerLossAll, 1}, {isolateLeader, 2}, {deafLeader, 2}, {muteLeader, 2},
-			{flapping, 2}, {poorLinks, 2}, {resets, 4}, {slowDisk, 3}, {failingDisk, 4}, {frozen, 2}, {snapshotNow, 3}, {transfer, 3}, {addNode, 1}, {removeNode, 1}},
+			{flapping, 2}, {poorLinks, 2}, {resets, 4}, {slowDisk, 3}, {failingDisk, 4}, {frozen, 2}, {snapshotNow, 3}, {compaction, 2}, {transfer, 3}, {addNode, 1}, {removeNode, 1}},
 	},
 }

@@ -3,6 +3,8 @@ package swarm
 import (
 	"context"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // The limits of a cluster's growth.
@@ -22,6 +24,8 @@ func (w *world) assign(kind string, m *machine) {
 	switch kind {
 	case "snapshot":
 		w.takeSnapshots(m)
+	case "compact":
+		w.compact()
 	case "transfer":
 		w.transferTo(m)
 	case "join":
@@ -49,6 +53,12 @@ func (w *world) takeSnapshots(m *machine) {
 func (w *world) takeSnapshot(m *machine) {
 	node := m.process.node
 	w.tasks.Go(func() { _ = node.Snapshot() }) // there may be nothing new
+}
+
+func (w *world) compact() {
+	if p := w.contact(); p != nil {
+		w.request(p, func(ctx context.Context) error { return harness.StartCompaction(ctx, p.node) }, func(error) {})
+	}
 }
 
 func (w *world) transferTo(m *machine) {

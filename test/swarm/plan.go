@@ -51,7 +51,7 @@ var (
 		"crash", "crash", "crash", "power", "power", "stop", "side", "side", "side",
 		"link", "reset", "stall", "full", "sick", "dying", "slow", "pause", "pause", "pause",
 	}
-	taskKinds = []string{"snapshot", "transfer", "transfer", "join", "join", "remove", "replace", "replace", "supplant", "supplant"}
+	taskKinds = []string{"snapshot", "compact", "transfer", "transfer", "join", "join", "remove", "replace", "replace", "supplant", "supplant"}
 
 	events = []raftcheck.Event{
 		raftcheck.Campaigns, raftcheck.Votes, raftcheck.Leads,

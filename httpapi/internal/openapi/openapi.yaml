@@ -1118,6 +1118,29 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Resumed'}
               example: {was_paused: true}
+  /v1/cluster/compact:
+    post:
+      tags: [cluster]
+      operationId: compactCluster
+      summary: Erase the old text of deleted and edited links now
+      description: |
+        Starts a compaction of every member's state and log, or with `index` continues one. It does not wait: repeat the request, at any
+        node, with the `index` of the last response, until `done` is true or a node has `failed`. The start is refused unless every member
+        answers. An `Idempotency-Key` is validated but not used.
+      parameters: [Idempotency-Key]
+      x-codes: [refused]
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CompactionStep'}
+            example: {index: 0}
+      responses:
+        '200':
+          description: The progress.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Compaction'}
+              example: {index: 5120, done: false, nodes: [{id: n1, state: working, percent: 40, freed_bytes: 0}]}
   /v1/cluster/nodes:
     post:
       tags: [cluster]
@@ -3480,10 +3503,11 @@ components:
         other_side: {type: string, description: 'A running node on the other side of a split brain that a recovery caused, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
         catch_up: {type: string, description: '`running` while the node is being sent the whole state, or `retrying` if an attempt at that has failed. Otherwise absent.'}
         slow_write_ms: {type: integer, format: int64, description: How long the node's latest write to its log took. Only present while its disk is slow.}
-        disk_free_bytes: {type: integer, format: int64, description: 'The free space on the disk of its data directory. This field and the next three are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
+        disk_free_bytes: {type: integer, format: int64, description: 'The free space on the disk of its data directory. This field and the next four are absent if they are unknown, and for a token that is limited to a domain or a key space.'}
         disk_total_bytes: {type: integer, format: int64, description: The size of that disk.}
         last_backup_at: {type: string, format: date-time, description: 'The time of the newest scheduled backup in its `--backup-dir`.'}
         certificate_expires_at: {type: string, format: date-time, description: 'When the first of its certificate files, or their CA, expires.'}
+        erased_until: {type: string, format: date-time, description: It has erased the old text of all links that were deleted or edited before this time.}
     NewNode:
       type: object
       additionalProperties: false
@@ -3530,12 +3554,34 @@ components:
         disaster: {type: boolean, description: 'Whether writes may be lost, so that key spaces of under ten billion keys are suspended.'}
         links: {type: integer, format: int64}
         links_lost: {type: integer, format: int64, description: The number of links that existed before and are not in the backup.}
+        links_undeleted: {type: integer, format: int64, description: The number of deleted links that the backup has brought back.}
         keyspaces: {type: array, items: RestoredKeyspace}
         warnings: {type: array, items: {type: string}}
     Backup:
       type: object
       required: [cluster_id, index, term, time]
       properties: {cluster_id: {type: string}, index: {type: integer, format: int64}, term: {type: integer, format: int64}, time: {$ref: '#/components/schemas/Time'}}
+    CompactionStep:
+      type: object
+      additionalProperties: false
+      properties:
+        index: {type: integer, format: int64, description: 'The `index` of the last response. Without it, or with 0, a new compaction starts.'}
+    Compaction:
+      type: object
+      required: [index, done, nodes]
+      properties:
+        index: {type: integer, format: int64, description: 'The log entry before which everything is erased. It is 0 while expired links are being deleted.'}
+        done: {type: boolean, description: Whether every member is done.}
+        nodes: {type: array, items: CompactingNode}
+    CompactingNode:
+      type: object
+      required: [id, state, freed_bytes]
+      properties:
+        id: {type: string}
+        state: {type: string, enum: [waiting, working, done, failed, silent]}
+        percent: {type: integer, format: int64, description: How far a working node is.}
+        freed_bytes: {type: integer, format: int64, description: By how much the data of a node that is done has shrunk.}
+        reason: {type: string, description: 'Why the node waits, has failed, or is silent.'}
     Resumption:
       type: object
       additionalProperties: false

@@ -99,6 +99,11 @@ func (l *observedLog) DeleteRange(from, to uint64) error {
 	})
 }
 
+// EraseDeleted passes on what the node uses to erase entries.
+func (l *observedLog) EraseDeleted() error {
+	return l.write(Compaction, l.Log.(interface{ EraseDeleted() error }).EraseDeleted, func() {})
+}
+
 func (l *observedLog) Set(key, value []byte) error {
 	changes := func() bool { return l.differs(key, value) }
 	return l.set(string(key), changes, func() error { return l.Log.Set(key, value) })

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
@@ -137,6 +138,9 @@ func (a *admin) work(seed uint64) {
 		if a.oneIn(3) {
 			a.backUp(a.pick(a.members))
 		}
+		if a.oneIn(3) {
+			a.compact()
+		}
 
 		a.begin(next.name)
 		next.make(a)
@@ -146,6 +150,14 @@ func (a *admin) work(seed uint64) {
 		next = mistakes[a.random.IntN(len(mistakes))]
 	}
 	a.takeAllKeys()
+}
+
+// compact has the members drop their logs, so that the next mistake meets nearly empty ones.
+func (a *admin) compact() {
+	a.note("the cluster is compacted")
+	a.count("a compaction")
+	a.ask(a.members, harness.StartCompaction)
+	time.Sleep(a.upTo(3 * time.Second))
 }
 
 func (a *admin) begin(name string) {

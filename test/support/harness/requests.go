@@ -231,3 +231,17 @@ func MustResumeAll(t testing.TB, n *cluster.Node) {
 	_, outcome := n.ConfirmKeyspaces(Patient(t), nil)
 	check.NoError(t, outcome.Err)
 }
+
+// StartCompaction returns once every member has been asked to compact, or has finished.
+func StartCompaction(ctx context.Context, n *cluster.Node) error {
+	catchesUp := func(m cluster.CompactingMember) bool { return m.State == "silent" || m.Reason != "" }
+
+	for index := uint64(0); ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		progress, err := n.Compact(ctx, index)
+		if err != nil || progress.Index != 0 && !slices.ContainsFunc(progress.Members, catchesUp) {
+			return err
+		}
+		index = progress.Index
+	}
+	return ctx.Err()
+}

@@ -132,9 +132,10 @@ func (d watchedDisk) OpenLog(dir string) (cluster.Log, error) {
 	return watchedVotes{log.(votingLog), d.p}, nil
 }
 
-// votingLog is a log that stores a vote in one write.
+// votingLog is a log that stores a vote in one write, and can erase entries.
 type votingLog interface {
 	cluster.Log
+	EraseDeleted() error
 	SetAll(values map[string][]byte) error
 }
 

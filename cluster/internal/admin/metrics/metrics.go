@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/erasure"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/seeds"
@@ -43,6 +44,7 @@ type Sources struct {
 	Health     *health.Monitor
 	Delays     *health.Delays
 	Seeds      *seeds.Watcher
+	Eraser     *erasure.Eraser
 	Lifecycle  interface{ OtherSide() string }
 
 	Divergence prometheus.Collector
@@ -128,6 +130,12 @@ func (s Sources) gauges() []prometheus.Collector {
 	})
 	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 {
 		return oneIf(s.Dir.Stall() != nil)
+	})
+	gauge("erased_until_timestamp_seconds", "This node has erased the old text of all links that were deleted or edited before this time.", func() float64 {
+		return float64(s.Eraser.Status().ErasedUntil) / 1000
+	})
+	gauge("erasure_overdue", "1 while an erasure has been due for over a day.", func() float64 {
+		return oneIf(s.Eraser.Status().OverdueSince != nil)
 	})
 	gauge("clock_ahead_seconds", "How far this node's clock is ahead of the majority's; negative if it is behind. Beyond a minute the node cannot lead.", func() float64 {
 		return s.Clock.Ahead().Seconds()

@@ -28,6 +28,7 @@ const (
 	MethodGone
 	MethodDiverged
 	MethodBurn
+	MethodCompact
 )
 
 // MethodFold asks the leader to fold the journal of visits now.

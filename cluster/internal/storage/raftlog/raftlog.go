@@ -46,6 +46,12 @@ type batchLog interface {
 	SetAll(values map[string][]byte) error
 }
 
+// Eraser is a Log that can keep deleted entries in its files, as the write-ahead log does.
+type Eraser interface {
+	// EraseDeleted removes all entries before the first one from the disk.
+	EraseDeleted() error
+}
+
 // Disk tells whether there is space for the log. A disk.Guard implements it.
 type Disk interface {
 	Admit(entries []*raft.Log) error // refuses commands on a full disk

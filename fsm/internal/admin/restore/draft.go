@@ -25,11 +25,12 @@ var errReplanned = errors.New("the plan of the restore has changed")
 type draft struct {
 	rows *store.Draft
 
-	undone  undone
-	holds   bool                    // see plan.keepsLeases
-	burned  map[uint32]*burnedSpace // by id
-	lost    uint64                  // links that exist now, but not after the restore
-	records uint64                  // idempotency records
+	undone    undone
+	holds     bool                    // see plan.keepsLeases
+	burned    map[uint32]*burnedSpace // by id
+	lost      uint64                  // links that exist now, but not after the restore
+	undeleted uint64                  // links that are deleted now, but exist after the restore
+	records   uint64                  // idempotency records
 
 	excluded    map[tierID]uint64 // numbers of rows in excluded_keys
 	keepsVisits bool              // see keepVisits; an upgrade during the restore changes it
@@ -177,6 +178,9 @@ func (d *draft) change(p *plan, merge func(*edit)) error {
 	}
 
 	p.result.Links, p.result.LinksLost = p.backup.Header.Links, d.lost
+	if p.now.uses(cmdset.Erasure) {
+		p.result.LinksUndeleted = d.undeleted
+	}
 	return errors.Join(e.err, e.base.Close(), p.now.rows.Err(), d.rows.Err())
 }
 

@@ -26,10 +26,14 @@ func (e *edit) followLink(t store.Table, key []byte) {
 // addLink merges a current row of links. A link that only this cluster has leaves a tombstone. A link that
 // the backup has too keeps its count toward the visit limit.
 func (e *edit) addLink(key, value []byte) {
-	lost, backed := e.compareLink(key, value)
+	lost, backed, isUndeleted := e.compareLink(key, value)
 	if lost != nil {
 		e.lost++
 	}
+	if isUndeleted {
+		e.undeleted++
+	}
+
 	switch {
 	case backed:
 		e.keepVisits(key, value)
@@ -42,10 +46,14 @@ func (e *edit) addLink(key, value []byte) {
 
 // removeLink undoes addLink.
 func (e *edit) removeLink(key, value []byte) {
-	lost, backed := e.compareLink(key, value)
+	lost, backed, isUndeleted := e.compareLink(key, value)
 	if lost != nil {
 		e.lost--
 	}
+	if isUndeleted {
+		e.undeleted--
+	}
+
 	if backed {
 		e.dropKeptVisits(key, value)
 	} else {
@@ -54,13 +62,16 @@ func (e *edit) removeLink(key, value []byte) {
 }
 
 // compareLink looks up a current row of links in the backup. It returns the link if the restore
-// removes it.
-func (e *edit) compareLink(key, value []byte) (lost *pb.Link, backed bool) {
+// removes it. isUndeleted is set if the row is a tombstone, and the restore brings its link back.
+func (e *edit) compareLink(key, value []byte) (lost *pb.Link, backed, isUndeleted bool) {
 	theirs, backed := e.base.Get(store.Links, key)
-	if backed && (bytes.Equal(theirs, value) || e.liveLink(theirs) != nil) {
-		return nil, true
+	switch {
+	case backed && bytes.Equal(theirs, value):
+		return nil, true, false
+	case backed && e.liveLink(theirs) != nil:
+		return nil, true, e.liveLink(value) == nil
 	}
-	return e.liveLink(value), backed
+	return e.liveLink(value), backed, false
 }
 
 // liveLink decodes a row of links. It returns nil for a tombstone.

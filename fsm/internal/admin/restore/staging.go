@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -34,6 +35,7 @@ func (r *Restorer) Stage(op *pb.StageBackup) *pb.Result {
 		return refusal.New(pb.Code_NOT_STAGED, "part %d of %s", op.Part, op.Restore)
 	}
 
+	erasure.Note(r.tx) // the backup may have deleted links, and the restore may fail
 	r.tx.Batch.Put(store.Staging, partKey(op.Part), op.Data)
 	r.staged.Parts, r.staged.Time = op.Part+1, r.tx.State.Clock
 	r.tx.Put(store.Meta, stagedKey, r.staged)
@@ -46,6 +48,7 @@ func (r *Restorer) dropStaged() {
 		r.tx.Batch.Delete(store.Staging, partKey(part))
 	}
 	if r.staged != nil {
+		erasure.Note(r.tx)
 		r.tx.Batch.Delete(store.Meta, stagedKey)
 		r.staged = nil
 	}

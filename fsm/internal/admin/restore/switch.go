@@ -7,6 +7,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/backup"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -65,6 +66,7 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 		r.endJob(s.plan.result, pb.RestoreJob_NONE, "")
 	}
 
+	erasure.Note(r.tx) // the log has the links and edits that the restore discards
 	r.pending = s
 	r.listener(s.plan.backup.Header.Time, s.plan.ahead)
 	return &pb.Result{Restored: s.plan.result}

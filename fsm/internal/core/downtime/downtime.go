@@ -44,7 +44,7 @@
 //
 // # Why an ordinary day does not ask
 //
-// An idle leader writes an empty entry whenever a tenth of its limit has passed ([KeepAliveAfter]). So the last
+// An idle leader writes an empty entry whenever a tenth of its limit, or an hour, has passed ([KeepAliveAfter]). So the last
 // stamp is recent at a failover or a rolling restart. Even a restart that lowers --max-downtime begins no pause,
 // because the rule also uses the previous leader's higher limit.
 //
@@ -88,8 +88,9 @@ func durationOf(limit int64) time.Duration {
 	return time.Duration(limit) * time.Millisecond
 }
 
-// KeepAliveAfter returns how long a leader with this limit may write no entry.
-func KeepAliveAfter(limit int64) time.Duration { return durationOf(limit) / 10 }
+// KeepAliveAfter returns how long a leader with this limit may write no entry. That is at most an hour, because
+// only entries sweep the stored answers of idle sessions, which may have the text of deleted links.
+func KeepAliveAfter(limit int64) time.Duration { return min(durationOf(limit)/10, time.Hour) }
 
 // isLong reports whether the leader's first entry, with the time now, ends a downtime that may hide a rollback.
 func isLong(state *pb.ClusterState, leader *pb.NewLeader, now int64) bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -39,6 +40,10 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	// otherwise a one-time link would work a second time.
 	if old.MaxVisits == 0 && link.MaxVisits != 0 && !op.AllowExpired && t.tx.Uses(cmdset.RestartedVisits) {
 		link.Visits = 0
+	}
+
+	if erasure.ChangesText(old, link) {
+		erasure.Note(t.tx)
 	}
 
 	t.attribute(link, op)
@@ -109,6 +114,7 @@ func (t *Table) Delete(op *pb.DeleteLink) *pb.Result {
 
 // bury replaces a link with its tombstone.
 func (t *Table) bury(key string, link, tombstone *pb.Link) {
+	erasure.Note(t.tx)
 	t.deleteIndexes(key, link)
 	t.parts.Indexes.Update(key, link, nil)
 	t.parts.Visits.Delete(key)

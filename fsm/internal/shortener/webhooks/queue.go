@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -118,6 +119,7 @@ func (t *Table) closeGap(h *webhook) {
 
 func (t *Table) discardBacklog(h *webhook) {
 	if h.Head < h.Tail {
+		erasure.NoteLateRemoval(t.tx, h.Oldest)
 		h.drop(h.Tail-h.Head, h.Oldest, t.tx.State.Clock)
 		h.Head, h.Bytes = h.Tail, 0
 		t.closeGap(h)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -54,6 +55,7 @@ func (t *Table) RecordDelivery(op *pb.RecordDelivery) *pb.Result {
 
 // dequeue removes the delivered events before a position.
 func (t *Table) dequeue(h *webhook, head uint64) {
+	erasure.NoteLateRemoval(t.tx, h.Oldest)
 	t.tx.Batch.Scan(store.Webhooks, eventKey(h.Id, h.Head), eventKey(h.Id, head), func(key, value []byte) bool {
 		h.Bytes -= uint64(len(value))
 		t.tx.Batch.Delete(store.Webhooks, key)

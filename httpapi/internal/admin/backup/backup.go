@@ -104,14 +104,15 @@ func (w *backupWriter) Write(p []byte) (int, error) {
 
 // restoredJSON is the result of a restore.
 type restoredJSON struct {
-	Index     uint64                    `json:"index"`
-	Backup    backupJSON                `json:"backup"`
-	Adopted   bool                      `json:"adopted"` // the backup came from another cluster
-	Disaster  bool                      `json:"disaster,omitempty"`
-	Links     uint64                    `json:"links"`
-	LinksLost uint64                    `json:"links_lost"`
-	Keyspaces []client.RestoredKeyspace `json:"keyspaces"`
-	Warnings  []string                  `json:"warnings,omitempty"`
+	Index          uint64                    `json:"index"`
+	Backup         backupJSON                `json:"backup"`
+	Adopted        bool                      `json:"adopted"` // the backup came from another cluster
+	Disaster       bool                      `json:"disaster,omitempty"`
+	Links          uint64                    `json:"links"`
+	LinksLost      uint64                    `json:"links_lost"`
+	LinksUndeleted uint64                    `json:"links_undeleted,omitempty"`
+	Keyspaces      []client.RestoredKeyspace `json:"keyspaces"`
+	Warnings       []string                  `json:"warnings,omitempty"`
 }
 
 type backupJSON struct {
@@ -208,13 +209,14 @@ func (b *backupBody) Read(p []byte) (int, error) {
 func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 	h := r.Backup
 	answer := restoredJSON{
-		Index:     r.Index,
-		Backup:    newBackupJSON(h),
-		Adopted:   r.Restored.Adopted,
-		Links:     r.Restored.Links,
-		Disaster:  r.Restored.Disaster,
-		LinksLost: r.Restored.LinksLost,
-		Keyspaces: []client.RestoredKeyspace{},
+		Index:          r.Index,
+		Backup:         newBackupJSON(h),
+		Adopted:        r.Restored.Adopted,
+		Links:          r.Restored.Links,
+		Disaster:       r.Restored.Disaster,
+		LinksLost:      r.Restored.LinksLost,
+		LinksUndeleted: r.Restored.LinksUndeleted,
+		Keyspaces:      []client.RestoredKeyspace{},
 	}
 
 	last := map[string]*pb.RestoredKeyspace{} // the last tier of each key space

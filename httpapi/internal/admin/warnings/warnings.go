@@ -45,6 +45,7 @@ const (
 	keysNearlyExhausted   = "KgsKeysNearlyExhausted"
 	diskDamaged           = "KgsDiskDamaged"
 	diskLow               = "KgsDiskLow"
+	erasureOverdue        = "KgsErasureOverdue"
 	clockWrong            = "KgsClockWrong"
 	backupsFail           = "KgsBackupsFail"
 	backupOld             = "KgsBackupOld"
@@ -67,7 +68,7 @@ var byUrgency = []string{
 
 	nodeDown, nodeNotReady, peerCallsFail, tooFewVoters, keysNearlyExhausted, diskDamaged, diskLow,
 	clockWrong, backupsFail, backupOld, certificateEnds, certificateOrderFails, tokenEnds, settingWrong,
-	linesDropped, keysLow, webhookPaused, webhookFails, webhookBehind, mixedVersions,
+	linesDropped, erasureOverdue, keysLow, webhookPaused, webhookFails, webhookBehind, mixedVersions,
 }
 
 // logCommand shows the latest problems in a node's log.
@@ -129,6 +130,7 @@ func Find(f Facts) List {
 	l.checkEndingTokens(f)
 	l.checkSettingFaults(f)
 	l.checkDroppedLines(f)
+	l.checkErasure(f)
 
 	slices.SortStableFunc(l.warnings, func(a, b warning) int {
 		return cmp.Or(

@@ -227,6 +227,7 @@ func restoredRows(t *display.Table, done client.Restored) {
 	t.Row("backup", fmt.Sprintf("cluster %s, log index %d, %s", done.Backup.ClusterID, done.Backup.Index, display.Time(done.Backup.Time)))
 	t.Row("links", done.Links)
 	t.Row("links lost", done.LinksLost)
+	t.RowIf(done.LinksUndeleted > 0, "deleted links back", done.LinksUndeleted)
 	for i, k := range done.Keyspaces {
 		if !IsLastTier(done.Keyspaces, i) {
 			continue

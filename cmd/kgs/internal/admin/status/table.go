@@ -23,12 +23,19 @@ func statusTable(t *display.Table, status client.ClusterStatus, connection remot
 	if mixed {
 		head = append(head, "VERSION")
 	}
+	erases := awaitsErasure(status)
+	if erases {
+		head = append(head, "[ERASED UNTIL]")
+	}
 	t.Head(head...)
 
 	for _, n := range nodes {
 		row := nodeRow(status, n)
 		if mixed {
 			row = append(row, n.Version)
+		}
+		if erases {
+			row = append(row, erasedUntil(n))
 		}
 		t.Row(row...)
 	}
@@ -166,6 +173,23 @@ func mixedVersions(nodes []client.Node) bool {
 		}
 	}
 	return len(versions) > 1
+}
+
+// awaitsErasure reports whether a node still has the text of a link that was deleted or edited over an hour ago.
+func awaitsErasure(status client.ClusterStatus) bool {
+	return slices.ContainsFunc(status.Nodes, func(n client.Node) bool {
+		return !n.ErasedUntil.IsZero() && status.Clock.Nodes.Sub(n.ErasedUntil) > time.Hour
+	})
+}
+
+func erasedUntil(n client.Node) string {
+	switch {
+	case n.ErasedUntil.IsZero():
+		return ""
+	case n.ErasedUntil.Unix() == 0: // the node has just been upgraded
+		return "never"
+	}
+	return display.Time(n.ErasedUntil)
 }
 
 // newestApplied returns the leader's applied index, or the highest one without a leader.

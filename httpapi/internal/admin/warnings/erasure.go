@@ -1,0 +1,26 @@
+package warnings
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// checkErasure warns about the nodes that keep the old text of links for too long.
+func (l *List) checkErasure(f Facts) {
+	const message = "%s should have erased the text of deleted and edited links at %s"
+
+	for _, n := range f.Status.Nodes {
+		if n.Report == nil || n.Report.ErasureOverdue.IsZero() {
+			continue
+		}
+
+		w := client.Warning{
+			Name:    erasureOverdue,
+			Message: fmt.Sprintf(message, n.ID, timeText(n.Report.ErasureOverdue)),
+			Command: logCommand,
+			Node:    n.ID,
+		}
+		l.warnings = append(l.warnings, warning{Warning: w, source: inMetrics, cause: n.Report.ErasureProblem})
+	}
+}
