@@ -18,6 +18,11 @@ func (m *Model) putWebhook(op *pb.PutWebhook) *pb.Result {
 		names = append(names, &pb.WebhookHeader{Name: header.Name})
 	}
 
+	var sequence uint64
+	if m.since(22) {
+		sequence = uint64(m.time) * 1000
+	}
+
 	return &pb.Result{Webhook: &pb.Webhook{
 		Id:        op.Id,
 		Url:       op.GetUrl(),
@@ -31,5 +36,6 @@ func (m *Model) putWebhook(op *pb.PutWebhook) *pb.Result {
 		CreatedAt: m.State.Clock,
 		Revision:  1,
 		Headers:   names,
+		Sequence:  sequence,
 	}}
 }
