@@ -45,6 +45,25 @@ func TestP17_ChangesAreRecordedByTheDay(t *testing.T) {
 	check.Equal(t, d.erasurePeriods()[10], [2]int64{start, start})
 }
 
+// The erasure for a deletion passes over the events that still wait, so their removal needs another one.
+func TestP17_RemovingOldEventsIsAChange(t *testing.T) {
+	removals := map[string]*pb.Command{
+		"discarded":       cmd(&pb.PutWebhook{Id: "hook", Discard: true}),
+		"webhook deleted": cmd(&pb.DeleteWebhook{Id: "hook"}),
+	}
+	for name, removal := range removals {
+		t.Run(name, func(t *testing.T) {
+			d := newDriver(t)
+			d.apply(addWebhook("hook", allEvents), alias("a"), deleteLink("a"))
+			deleted := d.now
+
+			d.now += 10 * oneDay
+			d.ok(removal)
+			check.DeepEqual(t, d.erasurePeriods(), [][2]int64{{deleted, deleted}, {d.now, d.now}})
+		})
+	}
+}
+
 func TestP17_AnUpgradeAssumesEarlierChanges(t *testing.T) {
 	upgraded := func(commands ...*pb.Command) *driver {
 		d := driverOf(t, cmdset.Erasure-1)

@@ -20,6 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/erasure"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -264,6 +265,10 @@ func (t *Table) Delete(op *pb.DeleteWebhook) *pb.Result {
 	h, refused := t.get(op.Id)
 	if refused != nil {
 		return refused
+	}
+
+	if h.Head < h.Tail {
+		erasure.NoteLateRemoval(t.tx, h.Oldest)
 	}
 
 	h.Webhook, h.dirty = &pb.Webhook{
