@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -35,7 +36,8 @@ func (m *Machine) ShowsChangedLinks(ctx context.Context) (shows bool, err error)
 
 	var rowErr error
 	link := &pb.Link{}
-	err = m.db.Scan(store.Links, nil, nil, func(_, value []byte) bool {
+	markers := []byte(schema.DomainRowPrefix) // they follow all links, and look like deleted ones
+	err = m.db.Scan(store.Links, nil, markers, func(_, value []byte) bool {
 		rowErr = cmp.Or(ctx.Err(), proto.Unmarshal(value, link))
 		shows = link.DeletedAt != 0 || link.UpdatedAt != 0
 		return !shows && rowErr == nil

@@ -86,6 +86,18 @@ func TestP17_AnUpgradeAssumesEarlierChanges(t *testing.T) {
 	check.True(t, shows(upgraded(alias("a"), cmd(&pb.UpdateLink{Key: "a", Title: new("other")}))), "the state shows an edit")
 }
 
+// A generated key outside the default domain has a marker row, which looks like a deleted link.
+func TestP17_ALinkInADomainShowsNoChange(t *testing.T) {
+	d := driverWithDomains(t)
+	d.ok(generate(wide, 1))
+	g := d.ok(lease(wide, 1)).Grants[0]
+	key := d.ok(inDomain(oneDomain, d.generated(wide, g.Lease, g.From))).Key
+	check.False(t, check.Must(d.m.ShowsChangedLinks(t.Context())), "a state with an untouched link shows a change")
+
+	d.ok(deleteLink(key))
+	check.True(t, check.Must(d.m.ShowsChangedLinks(t.Context())), "the state shows a deletion")
+}
+
 func TestP17_ARestoreCountsTheDeletedLinksThatItBringsBack(t *testing.T) {
 	d := newDriver(t)
 	d.apply(alias("kept"), alias("back"), alias("deleted-before"), deleteLink("deleted-before"))
