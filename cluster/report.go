@@ -29,7 +29,7 @@ type Report struct {
 	RequiresTokens bool
 
 	// ErasedUntil is the time before which the node has erased the old text of all deleted and edited links. It is
-	// zero on releases before 0.16.0.
+	// zero until all nodes have release 0.16.0.
 	ErasedUntil time.Time
 	// ErasureOverdue is since when an erasure is due, if that is over a day ago; otherwise it is zero.
 	ErasureOverdue time.Time

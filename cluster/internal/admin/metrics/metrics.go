@@ -132,10 +132,10 @@ func (s Sources) gauges() []prometheus.Collector {
 		return oneIf(s.Dir.Stall() != nil)
 	})
 	gauge("erased_until_timestamp_seconds", "This node has erased the old text of all links that were deleted or edited before this time.", func() float64 {
-		return float64(s.Eraser.Status().ErasedUntil) / 1000
+		return float64(s.Eraser.Status().GetErasedUntil()) / 1000
 	})
 	gauge("erasure_overdue", "1 while an erasure has been due for over a day.", func() float64 {
-		return oneIf(s.Eraser.Status().OverdueSince != nil)
+		return oneIf(s.Eraser.Status().GetOverdueSince() != 0)
 	})
 	gauge("clock_ahead_seconds", "How far this node's clock is ahead of the majority's; negative if it is behind. Beyond a minute the node cannot lead.", func() float64 {
 		return s.Clock.Ahead().Seconds()

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -129,8 +130,14 @@ func (e *Eraser) takeRequest() uint64 {
 	return e.running
 }
 
-// Status returns how far the node has erased. It reads no file.
-func (e *Eraser) Status() *clusterpb.Erasure { return e.status(e.storedRecord()) }
+// Status returns how far the node has erased. It reads no file. The result is nil while the cluster uses an older
+// command set, which does not record when links change.
+func (e *Eraser) Status() *clusterpb.Erasure {
+	if e.cfg.Dir.Machine.Version() < cmdset.Erasure {
+		return nil
+	}
+	return e.status(e.storedRecord())
+}
 
 func (e *Eraser) status(r record) *clusterpb.Erasure {
 	now := e.now()
@@ -165,7 +172,7 @@ func (e *Eraser) validRecord() record {
 	}
 
 	blank := record{Disk: e.cfg.Dir.ID.Name().Disk, Received: received}
-	if r.Disk != blank.Disk || r.Received != blank.Received || max(r.LastStart, r.DueSince) > e.now()+clockSlack {
+	if r.Disk != blank.Disk || r.Received != blank.Received || max(r.LastStart, r.DueSince, r.Erased) > e.now()+clockSlack {
 		return blank
 	}
 	return r
@@ -199,6 +206,10 @@ func (e *Eraser) checkDue(ctx context.Context) bool {
 
 	// Older releases did not record changes. If the state shows none either, the node keeps its long log.
 	if next := periodAfter(periods, r.Settled); next != nil && next.First == 0 && r.LastStart == 0 && r.DueSince == 0 {
+		// The replicated clock is ahead. Changes that are yet to come would count as settled.
+		if next.Last >= e.now() {
+			return false
+		}
 		if shows, err := e.cfg.Dir.Machine.ShowsChangedLinks(ctx); err == nil && !shows {
 			r.Erased, r.Settled = next.Last, next.Last
 		}

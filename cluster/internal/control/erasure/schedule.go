@@ -61,8 +61,12 @@ func (r record) isOverdue(now int64) bool { return r.DueSince != 0 && now >= r.D
 
 // erasedUntil returns the time before which all changes are erased. Without a waiting change, that is now.
 func (r record) erasedUntil(periods []*pb.ErasurePeriod, now int64) int64 {
-	if next := periodAfter(periods, r.Erased); next != nil {
+	switch next := periodAfter(periods, r.Erased); {
+	case next == nil:
+		return now
+	case next.First > now+clockSlack: // the replicated clock is ahead, so the change's real time is unknown
+		return r.Erased
+	default:
 		return max(next.First, r.Erased)
 	}
-	return now
 }
