@@ -64,6 +64,11 @@
 //     them after five years. Each link has a random code of 6 characters, a date and up to two tags, and two in
 //     three have visits. Postgres has indexes on the code, the date, the visits and the tags (GIN) while it loads
 //     the file. Afterwards, the benchmark reads all links from each product, and compares them with the file.
+//   - Campaign. Each product gets half of FILL links, a million by default. Each link has a key of 12 characters, a
+//     title, a tag, an expiry and its own idempotency key. A twentieth as many visits go to random links, and that
+//     step ends when all reports have them. Then the visited links are exported, and all are deleted by their tag.
+//     The last step is kgs cluster compact, or VACUUM, which unlike compact leaves the old text in the log. The
+//     -growth rows compare the CPU time per link with that of a campaign of a tenth of the size.
 //   - Vouchers. Each request redeems another code, in random order. Postgres has two standbys.
 //   - Redirects run for 30 s, on new links in a warm cache, with the headers of browsers. The rate includes
 //     the time to store all visits afterwards. In the row of popular links, a hundred links get half of the

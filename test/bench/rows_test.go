@@ -25,6 +25,7 @@ var rows = slices.Concat(
 	writeRows,
 	servingRows,
 	clusterRows,
+	campaignRows(),
 	[]row{
 		cpuPerLink("create-idempotent-nats", "kgs/create/idempotent", "nats/create/idempotent"),
 		cpuPerLink("create-idempotent-postgres", "kgs/create/idempotent", "postgres-3/create/idempotent"),

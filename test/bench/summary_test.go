@@ -40,6 +40,7 @@ var summarySections = []struct {
 		{"sick-disk", "Pause after the leader's disk gets slow", "etcd"},
 		{"kill", "Pause after kill -9, with all links", ""},
 	}},
+	{"A campaign of personal links, without TLS", campaignSummary()},
 	{"Unreplicated peers, without TLS", []summaryRow{
 		{"keys-redis", "One key per request, at the leader", "one Redis"},
 		{"keys-nextval", "One key per request, at the leader", "one Postgres sequence"},

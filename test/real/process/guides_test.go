@@ -84,6 +84,18 @@ func TestGuideReplaceATable(t *testing.T) {
 	}.run(t)
 }
 
+func TestGuideCampaign(t *testing.T) {
+	t.Parallel()
+	guide{
+		page: "docs/guides/campaign.md",
+		replace: []string{
+			"curl -sS localhost:8080/v1", "curl -sS -H 'X-Kgs-Timeout: 30s' localhost:8080/v1",
+			// On a busy machine, the visit can take longer to reach the log.
+			"sleep 2", `until bin/kgs links stats --json -- "$key" | grep -q '"visits":1'; do sleep 0.2; done`,
+		},
+	}.run(t)
+}
+
 func TestGuideVouchers(t *testing.T) {
 	t.Parallel()
 	guide{
