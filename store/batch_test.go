@@ -290,3 +290,26 @@ func TestPassedCountsDeletedRows(t *testing.T) {
 		b.Close()
 	}
 }
+
+// A batch remembers the last row that it has not found.
+func TestARowIsFoundRightAfterItWasAbsent(t *testing.T) {
+	t.Parallel()
+	db := openFS(t, vfs.NewMem())
+	defer func() { check.NoError(t, db.Close()) }()
+
+	b := db.NewBatch()
+	defer b.Close()
+
+	for _, table := range []Table{Links, LinkVisits, LinkLists} {
+		for name, write := range map[string]func(Table, []byte, []byte){"put": b.Put, "added": b.Add} {
+			key := []byte(name)
+			check.False(t, b.Has(table, key), "the row exists before it is written")
+
+			write(table, key, nil)
+			check.True(t, b.Has(table, key), "the written row exists")
+
+			b.Delete(table, key)
+			check.False(t, b.Has(table, key), "the deleted row exists")
+		}
+	}
+}
