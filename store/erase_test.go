@@ -132,6 +132,24 @@ func TestEraseLeavesNoDeadRow(t *testing.T) {
 	}
 }
 
+// Pebble never rewrites such a file by itself: no later write overlaps it, and it has no deletions.
+func TestEraseRewritesAQuietFileOfTheBottomLevel(t *testing.T) {
+	db := openFS(t, vfs.NewMem())
+	defer db.Close()
+	holders := func() []string { return check.Must(plaintext.Read(db.opts.FS, "data")).Holding("secret") }
+
+	commit(t, db, 1, func(b *Batch) { b.Put(Links, []byte("key"), []byte("secret")) })
+	view := check.Must(db.View())
+	commit(t, db, 2, func(b *Batch) { b.Put(Links, []byte("key"), []byte("public")) })
+	compact(t, db)
+	check.NoError(t, view.Close())
+	compact(t, db)
+	check.Equal(t, len(holders()), 1)
+
+	check.NoError(t, db.Erase(t.Context(), freeHooks()))
+	check.DeepEqual(t, holders(), nil)
+}
+
 // The state has files in three levels, so that the marker must pass through a level between the top and the bottom.
 func TestEraseOfALargeStateTakesSmallSteps(t *testing.T) {
 	if testing.Short() {

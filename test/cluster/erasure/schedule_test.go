@@ -173,3 +173,49 @@ func TestP17_ADamagedRecordOnlyCausesAnotherErasure(t *testing.T) {
 		check.Less(t, s.now().Sub(s.report("n1").ErasedUntil), time.Second)
 	})
 }
+
+// In the seeded histories, the erasure for another change would cover most of these.
+func TestP17_EachKindOfChangeIsErased(t *testing.T) {
+	const secret = "https://example.com/secret"
+	edit := func(op *pb.UpdateLink, link *pb.Link) func(*site) {
+		return func(s *site) {
+			op.Key = harness.MustCreate(s.t, s.leader(), &pb.CreateLink{Link: link})
+			check.NoError(s.t, harness.Update(harness.Patient(s.t), s.leader(), op, nil).Err)
+		}
+	}
+	const plain = "https://example.com/"
+
+	for name, change := range map[string]func(*site){
+		"target":   edit(&pb.UpdateLink{Url: new(plain)}, &pb.Link{Url: secret}),
+		"title":    edit(&pb.UpdateLink{Title: new("")}, &pb.Link{Url: plain, Title: secret}),
+		"tags":     edit(&pb.UpdateLink{SetTags: true}, &pb.Link{Url: plain, Tags: []string{secret}}),
+		"rules":    edit(&pb.UpdateLink{SetRules: true}, &pb.Link{Url: plain, Rules: []*pb.Rule{{Url: secret}}}),
+		"password": edit(&pb.UpdateLink{PasswordHash: new("")}, &pb.Link{Url: plain, PasswordHash: secret}),
+
+		"a restore discards the link": func(s *site) {
+			backup := harness.MustBackup(s.t, s.leader())
+			harness.MustCreate(s.t, s.leader(), harness.LinkTo(secret))
+			harness.MustRestore(s.t, s.leader(), backup)
+		},
+		"a retry logs the deleted link again": func(s *site) {
+			create := func() string {
+				return harness.Create(harness.Patient(s.t), s.leader(), harness.LinkTo(secret), harness.Idem("key")).Key
+			}
+			key := create()
+			check.NoError(s.t, harness.Delete(harness.Patient(s.t), s.leader(), key).Err)
+			s.pass(day - time.Hour)
+			check.Equal(s.t, create(), key)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				s := newSite(t, 1, nil)
+				change(s)
+				s.checkHeld(secret)
+
+				s.pass(9 * day)
+				s.checkErased(secret)
+			})
+		})
+	}
+}
