@@ -243,3 +243,42 @@ func TestSuspendedMachinesAskNothing(t *testing.T) {
 		check.NoError(t, takeOrder(t, c.Node("n1"), ""))
 	})
 }
+
+// A node that was down all day hears the leader, but gets none of today's entries before the others are rolled back.
+// Yesterday's last stamp is from the term of that leader.
+func TestP1_ALaggingNodeHidesNoRollback(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := startWithOrders(t, 3)
+		leader := c.WaitLeader()
+		followers := c.Followers(leader)
+		rolledBack, lagging := followers[0], followers[1]
+
+		// The lagging node has the longer log, so it will lead.
+		snapshot := t.TempDir()
+		c.Stop(rolledBack)
+		check.NoError(t, os.CopyFS(snapshot, os.DirFS(c.Dir(rolledBack))))
+		check.NoError(t, takeOrder(t, c.Node(leader), "yesterday"))
+		c.Net.CutBoth(lagging, rolledBack)
+		c.Restart(rolledBack)
+		c.WaitEqual(t)
+		c.Kill(lagging)
+
+		time.Sleep(2 * maxDowntime)
+		for range 50 {
+			harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"))
+		}
+
+		c.Net.DropLarge(leader, lagging)
+		c.Restart(lagging)
+		time.Sleep(time.Second)
+		c.Kill(leader)
+		c.Stop(rolledBack)
+		c.Heal()
+
+		check.NoError(t, os.RemoveAll(c.Dir(rolledBack)))
+		check.NoError(t, os.CopyFS(c.Dir(rolledBack), os.DirFS(snapshot)))
+		c.Restart(rolledBack)
+		check.ErrorIs(t, takeOrder(t, c.Node(lagging), ""), fsm.ErrKeyspaceSuspended)
+	})
+}

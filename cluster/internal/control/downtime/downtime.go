@@ -32,9 +32,11 @@ import (
 
 // Process describes this run of a node.
 type Process struct {
-	limit   int64 // as in pb.NewLeader
-	now     func() time.Time
-	started time.Time // only its monotonic reading is used, because the clock may be wrong at boot
+	limit int64 // as in pb.NewLeader
+	now   func() time.Time
+
+	started      time.Time // by the monotonic clock
+	startedByNow int64     // Unix milliseconds, by a clock that may have been wrong at boot
 
 	machine   *fsm.Machine
 	firstTerm func() uint64
@@ -44,11 +46,12 @@ type Process struct {
 // term in which this process has known a running leader, or 0.
 func NewProcess(limit time.Duration, now func() time.Time, machine *fsm.Machine, firstTerm func() uint64) Process {
 	p := Process{
-		limit:     limit.Milliseconds(),
-		now:       now,
-		started:   time.Now(),
-		machine:   machine,
-		firstTerm: firstTerm,
+		limit:        limit.Milliseconds(),
+		now:          now,
+		started:      time.Now(),
+		startedByNow: now().UnixMilli(),
+		machine:      machine,
+		firstTerm:    firstTerm,
 	}
 	if limit == 0 {
 		p.limit = fsm.NoMaxDowntime
@@ -61,13 +64,17 @@ func NewProcess(limit time.Duration, now func() time.Time, machine *fsm.Machine,
 //
 // If the process was already running at the log's last stamp, the cluster was not down, and the state machine does
 // not pause it. The start is the current time minus the uptime. That is too late if the machine was suspended,
-// because the uptime does not count the suspension. So a process that has witnessed the last stamp reports no start.
+// because the uptime does not count the suspension. So the clock's reading at the start counts too, but only if the
+// process has witnessed the last stamp.
+//
+// Neither fact is enough alone. The clock may have been late at boot. And a node that was down all day can hear the
+// leader of yesterday's stamps, but get no newer entry before the other nodes are rolled back.
 func (p Process) NewLeader() *pb.NewLeader {
-	leader := &pb.NewLeader{MaxDowntime: p.limit}
-	if !p.hasWitnessedLastStamp() {
-		leader.Started = p.now().Add(-time.Since(p.started)).UnixMilli()
+	started := p.now().Add(-time.Since(p.started)).UnixMilli()
+	if p.hasWitnessedLastStamp() {
+		started = min(started, p.startedByNow)
 	}
-	return leader
+	return &pb.NewLeader{Started: started, MaxDowntime: p.limit}
 }
 
 // hasWitnessedLastStamp reports whether the leader that wrote the last stamp ran at the same time as this process.
