@@ -124,7 +124,8 @@ async function refusals() {
   ]) await notHere(call());
   assert.deepEqual(await second.deleteShortUrlVisits(id), { deletedVisits: 3 });
   assert.equal((await first.getShortUrl(id)).visitsSummary.total, 0);
-  assert.ok((await second.deleteOrphanVisits()).deletedVisits >= 0);
+  await refused(second.deleteOrphanVisits(), 'urn:kgs:problem:forbidden', 403);
+  assert.ok((await of(process.env.KGS_ADMIN).deleteOrphanVisits()).deletedVisits >= 0);
 }
 
 async function domains() {

@@ -102,7 +102,7 @@ $stats = iterator_to_array($tags->listTagsWithStatsWithFilter(TagsFilter::create
 same(['third', 15], [$stats[0]->tag, $stats[0]->shortUrlsCount]);
 same(0, $visits->getVisitsOverview()->nonOrphanVisits->total);
 same(0, $visits->deleteShortUrlVisits(ShortUrlIdentifier::fromShortUrl($made))->deletedVisits);
-same(true, $visits->deleteOrphanVisits()->deletedVisits >= 0);
+same(403, fails(HttpException::class, fn () => $visits->deleteOrphanVisits())->status);
 same([true], array_map(fn ($domain) => $domain->isDefault, iterator_to_array($domains->listDomains())));
 same(403, fails(HttpException::class, fn () => $domains->configureDomainRedirects(DomainRedirectsConfig::forDomain('DEFAULT')->removingBaseUrlRedirect()))->status);
 same(0, count($rules->setShortUrlRedirectRules(ShortUrlIdentifier::fromShortUrl($made), SetRedirectRules::fromScratch())));

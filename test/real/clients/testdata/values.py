@@ -7,7 +7,7 @@ from datetime import date, datetime, timedelta, timezone
 from unittest import mock
 from uuid import uuid4
 
-from kgs_client import Client, Link
+from kgs_client import Client, KgsError, Link
 from kgs_client._types import decode_link
 
 token, *addresses = sys.argv[1:]
@@ -23,7 +23,7 @@ def equal(got: object, want: object) -> None:
 def refused(call: Callable[[], object], want: str) -> None:
     try:
         got = call()
-    except (TypeError, ValueError) as error:
+    except (KgsError, TypeError, ValueError) as error:
         got = error
     assert isinstance(got, Exception) and want in str(got), f"got {got!r}, want an error with {want!r}"
 
@@ -33,7 +33,7 @@ taken = kgs.take(2, keyspace=keyspace, label=label, ttl=ttl, idempotency_key=onc
 equal(kgs.take(2, keyspace=keyspace, label=str(label), ttl=ttl, idempotency_key=str(once)), taken)
 [take] = kgs.takes(keyspace=keyspace, label=label)
 equal(taken.expires_at, take.created_at + ttl)
-equal(kgs.take(keyspace=keyspace, expires_at=day).expires_at, midnight)
+refused(lambda: kgs.take(keyspace=keyspace, expires_at=day), "2099-02-01T00:00:00Z to include")
 equal(kgs.take(keyspace=keyspace, expires_at=midnight).expires_at, midnight)
 refused(lambda: kgs.take(keyspace=keyspace, expires_at=datetime(2099, 1, 31)), "time zone")
 
