@@ -16,6 +16,7 @@ final class KgsFailure extends RuntimeException
 
 final class Kgs
 {
+    private const SILENT = '/kgs-silent-'; // begins the name of a file whose time says when a node gave no answer
     private int $current; // the node that answered last
 
     /**
@@ -34,8 +35,9 @@ final class Kgs
             throw new InvalidArgumentException('want the URLs of nodes, with http:// or https://');
         }
 
-        // Each web request makes a new object. With a fixed start, all would wait for one frozen node.
-        $this->current = random_int(0, count($nodes) - 1);
+        // Each web request makes a new object. Without the files, many would wait for the same frozen node.
+        $isAwake = fn ($url) => (int) @filemtime(sys_get_temp_dir() . self::SILENT . sha1($url)) < time() - 60;
+        $this->current = array_rand(array_filter($nodes, $isAwake) ?: $nodes);
     }
 
     /** @return list<string> new keys, or voucher codes if the key space is redeemable */
@@ -65,7 +67,7 @@ final class Kgs
         $unknown = false; // an attempt may have taken effect
 
         for ($attempt = 1, $node = $this->current;; $attempt++, $node = ($node + 1) % count($this->nodes)) {
-            [$connected, $status, $headers, $text] = $this->send($this->nodes[$node] . $path, $json, $key);
+            [$connected, $status, $headers, $text] = $this->send($this->nodes[$node], $path, $json, $key);
             $body = json_decode($text, true);
             $fromNode = isset($headers['x-kgs-node']) && is_array($body); // not a proxy's page, and not cut off
             if ($fromNode && intdiv($status, 100) === 2) {
@@ -97,7 +99,7 @@ final class Kgs
      *
      * @return array{bool, int, array<string, string>, string} whether it connected, status, headers and text
      */
-    private function send(string $url, string $json, string $key): array
+    private function send(string $url, string $path, string $json, string $key): array
     {
         $connected = false;
         $context = stream_context_create([
@@ -126,7 +128,7 @@ final class Kgs
             $warning ??= $message;
         });
         try {
-            $stream = fopen($url, 'r', false, $context);
+            $stream = fopen($url . $path, 'r', false, $context);
             $text = $stream ? (string) stream_get_contents($stream) : '';
         } finally {
             restore_error_handler();
@@ -134,6 +136,7 @@ final class Kgs
 
         $lines = $stream ? stream_get_meta_data($stream)['wrapper_data'] : [];
         if (!preg_match('#^HTTP/\S+ (\d+)#', $lines[0] ?? '', $statusLine)) {
+            @touch(sys_get_temp_dir() . self::SILENT . sha1($url));
             return [$connected, 0, [], $warning ?? 'no answer'];
         }
 

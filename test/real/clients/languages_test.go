@@ -49,7 +49,7 @@ var languages = []language{
 	{
 		name: "php", file: "Kgs.php", driver: "driver.php", main: "main.php",
 		probe:      []string{"php", "-r", "exit(PHP_MAJOR_VERSION >= 8 && extension_loaded('openssl') ? 0 : 1);"},
-		runDriver:  []string{"php", "driver.php"},
+		runDriver:  []string{"php", "-d", "sys_temp_dir=.", "driver.php"},
 		runProgram: []string{"php", "main.php"},
 	},
 	{
@@ -80,8 +80,9 @@ func TestOtherLanguages(t *testing.T) {
 		callers.Go(func() {
 			defer arrive() // also if the language is missing
 			t.Run(l.name, func(t *testing.T) {
-				dir := l.install(t, c, token)
-				if out := run(t, dir, l.runProgram...); !regexp.MustCompile(`^\w{6}\nhttps://\S+/\w{6}\n$`).MatchString(out) {
+				dir := l.install(t, c)
+				program := l.programWith("KGS_ADDR="+strings.Join(c.URLs(), ","), "KGS_CA=tls/ca.crt", "KGS_TOKEN="+token)
+				if out := run(t, dir, program...); !regexp.MustCompile(`^\w{6}\nhttps://\S+/\w{6}\n$`).MatchString(out) {
 					t.Errorf("the manual's program: want a key and a short URL, got:\n%s", out)
 				}
 
@@ -101,29 +102,25 @@ func TestOtherLanguages(t *testing.T) {
 	disturbEachNode(t, c, faults)
 }
 
-// The manual's programs need only the changes that it names to work with a throwaway cluster.
+// The manual's programs need only the address of a throwaway cluster.
 func TestOtherLanguagesWithoutATokenOrACA(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, 1)
-	toNull := strings.NewReplacer(
-		`var token = Files.readString(Path.of("shop.token"))`, "String token = null", `Path.of("tls/ca.crt")`, "null",
-		"file_get_contents('shop.token'), 'tls/ca.crt'", "null, null",
-		"File.read('shop.token'), ca_file: 'tls/ca.crt'", "nil, ca_file: nil")
 
 	for _, l := range languages {
 		t.Run(l.name, func(t *testing.T) {
 			need(t, l.probe...)
 			dir := copyOf(t, languageFiles, l.file)
 			run(t, "testdata/languages", "cp", l.driver, dir)
-			write(t, dir, l.main, toNull.Replace(l.program(t, c.URLs())))
+			write(t, dir, l.main, l.program(t))
 			if l.compile != nil {
 				run(t, dir, l.compile...)
 			}
-			check.Contains(t, run(t, dir, l.runProgram...), c.URLs()[0])
+			check.Contains(t, run(t, dir, l.programWith("KGS_ADDR="+c.URLs()[0])...), c.URLs()[0])
 
 			if l.compile == nil { // Java's URI refuses such an address by itself
-				write(t, dir, l.main, toNull.Replace(l.program(t, []string{"localhost:1"})))
-				program := exec.Command(l.runProgram[0], l.runProgram[1:]...)
+				line := l.programWith("KGS_ADDR=localhost:1")
+				program := exec.Command(line[0], line[1:]...)
 				program.Dir = dir
 				out, _ := program.CombinedOutput()
 				check.Contains(t, string(out), "with http:// or https://")
@@ -132,14 +129,32 @@ func TestOtherLanguagesWithoutATokenOrACA(t *testing.T) {
 	}
 }
 
-// PHP keeps nothing between web requests, so a fixed first node would delay every page while it is frozen.
-func TestPHPStartsAtAnyNode(t *testing.T) {
+// PHP keeps no object between web requests, so without a file, each page could wait for the same frozen node.
+func TestPHPAvoidsASilentNode(t *testing.T) {
 	t.Parallel()
 	need(t, "php", "-v")
 	const program = `require 'Kgs.php';
-		$starts = array_map(fn () => (fn () => $this->current)->call(new Kgs(['http://a', 'http://b', 'http://c'], null)), range(1, 200));
-		echo count(array_unique($starts));`
-	check.Equal(t, run(t, languageFiles, "php", "-r", program), "3")
+		[, $silent, $other] = $argv;
+		$start = fn () => (fn () => $this->current)->call(new Kgs([$silent, $other], null));
+		$printStarts = fn () => print(count(array_unique(array_map($start, range(1, 200)))));
+		$printStarts();
+
+		try {
+			(new Kgs([$silent], null, timeout: 0))->take('default', 1);
+		} catch (KgsFailure) {
+		}
+		[$file] = glob(sys_get_temp_dir() . '/*');
+		touch($file, time() + 3600); // outlasts a stall
+		$printStarts();
+		echo $start();
+
+		touch($file, time() - 61);
+		clearstatcache();
+		$printStarts();`
+	got := run(t, languageFiles, "php", "-d", "sys_temp_dir="+t.TempDir(), "-r", program, "http://"+ports.Reserve(t), "http://"+ports.Reserve(t))
+
+	// It starts at 2 nodes, then at 1, whose index is 1, and a minute later at 2 again.
+	check.Equal(t, got, "2112")
 }
 
 // disturbEachNode kills, freezes and restarts one node after another. A caller stays with a node until that node
@@ -170,34 +185,34 @@ func disturbEachNode(t *testing.T, c *proc.Cluster, o *outage) {
 }
 
 // install returns a directory with the language's programs, and with the files that the manual's program reads.
-func (l language) install(t *testing.T, c *proc.Cluster, token string) (dir string) {
+func (l language) install(t *testing.T, c *proc.Cluster) (dir string) {
 	need(t, l.probe...)
 	dir = copyOf(t, languageFiles, l.file)
 	run(t, "testdata/languages", "cp", l.driver, dir)
-	write(t, dir, "shop.token", token+"\n")
 
 	// The cluster's CA comes second, as it may while a CA is being replaced.
 	run(t, dir, proc.Binary(t), "tls", "init", "--dir", "tls", "--nodes", "other")
 	unrelated := check.Must(os.ReadFile(filepath.Join(dir, "tls/ca.crt")))
 	write(t, dir, "tls/ca.crt", string(unrelated)+string(check.Must(os.ReadFile(c.CA()))))
 
-	write(t, dir, l.main, l.program(t, c.URLs()))
+	write(t, dir, l.main, l.program(t))
 	if l.compile != nil {
 		run(t, dir, l.compile...)
 	}
 	return dir
 }
 
-// program returns the manual's program, with other nodes.
-func (l language) program(t *testing.T, nodes []string) string {
+// program returns the manual's program.
+func (l language) program(t *testing.T) string {
 	_, program, _ := strings.Cut(string(check.Must(os.ReadFile("../../../docs/other-languages.md"))), "```"+l.name+"\n")
 	program, _, _ = strings.Cut(program, "```")
-	const addresses = `https://10.0.0.1:8080", "https://10.0.0.2:8080", "https://10.0.0.3:8080`
-	if !strings.Contains(program, addresses) {
-		t.Fatalf("the manual has no %s program with the addresses %s", l.name, addresses)
-	}
-	program = strings.Replace(program, "15)", "150)", 1) // for a busy machine
-	return strings.Replace(program, addresses, strings.Join(nodes, `", "`), 1)
+	check.Contains(t, program, "http://localhost:8080")
+	return strings.Replace(program, "15)", "150)", 1) // for a busy machine
+}
+
+// programWith returns the command that runs the manual's program with these variables.
+func (l language) programWith(variables ...string) []string {
+	return slices.Concat([]string{"env", "-u", "KGS_CA", "-u", "KGS_TOKEN", "TMPDIR=."}, variables, l.runProgram)
 }
 
 // shopper makes calls through the driver of a language, and remembers what the answers have promised.
