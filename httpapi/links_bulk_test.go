@@ -150,6 +150,34 @@ func TestBulkDeleteInSteps(t *testing.T) {
 	})
 }
 
+func TestABulkActionPausesOnlyWhileOthersWrite(t *testing.T) {
+	t.Parallel()
+	for _, othersWrite := range []bool{false, true} {
+		check.Bubble(t, func(t *testing.T) {
+			links := map[string]*pb.Link{}
+			for i := range bulkEntry + 1 {
+				links[fmt.Sprint(i)] = &pb.Link{}
+			}
+			s, node, as := bulkServer(t, links)
+
+			const turn = 100 * time.Millisecond
+			node.hook = func(_ context.Context, method string) {
+				if method != "ChangeLinks" {
+					return
+				}
+				time.Sleep(turn)
+				if othersWrite {
+					node.tokenFor(pb.Role_READ)
+				}
+			}
+
+			began := time.Now()
+			check.Equal(t, send(t, s, "POST", bulkPath, `{"all":true}`, as["root"]).bulkStep().Count, bulkEntry+1)
+			check.Equal(t, time.Since(began) >= 3*turn, othersWrite)
+		})
+	}
+}
+
 // partialNode loses its leader after some changes of a call.
 type partialNode struct {
 	*testNode

@@ -143,7 +143,8 @@ func TestPages(t *testing.T) {
 		"c2": "c >",
 	}
 	var asked []string
-	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/domains": noDomains, "GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
+	counted := clitest.Answer(200, `{"next_cursor":null}`)
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/domains": noDomains, "GET /v1/visits/wait": counted, "GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		asked = append(asked, query.Get("limit")+"/"+query.Get("tag"))
 		keys, next, _ := strings.Cut(pages[query.Get("cursor")], ">")
