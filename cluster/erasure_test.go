@@ -9,9 +9,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/cmdset"
+	"github.com/kgs-cluster/kgs/test/plaintext"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
-	"github.com/kgs-cluster/kgs/test/support/plaintext"
 )
 
 // An older command set does not record deletions, so a node cannot know what it has yet to erase.

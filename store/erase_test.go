@@ -17,8 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/kgs-cluster/kgs/test/plaintext"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/plaintext"
 )
 
 // freeHooks never restrict an erasure.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/plaintext"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/plaintext"
 )
 
 func TestP17_CompactErasesADeletedLink(t *testing.T) {

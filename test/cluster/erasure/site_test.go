@@ -9,9 +9,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/plaintext"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
-	"github.com/kgs-cluster/kgs/test/support/plaintext"
 )
 
 const day = 24 * time.Hour

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/test/plaintext"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/plaintext"
 )
 
 // TestPowerLoss interrupts erasures.
