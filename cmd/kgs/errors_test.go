@@ -32,13 +32,13 @@ func TestMistakesAtARealNode(t *testing.T) {
 		}
 	}
 
-	for _, line := range []string{"keys take", "links list", "health", "cluster remove n1"} {
+	for _, line := range []string{"keys take", "links list", "health --timeout 1m", "cluster remove n1"} {
 		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", clusterPort)...)
 		clitest.CheckOneLine(t, got.Stderr, "This is the cluster port of a kgs node", "--http-addr")
 		check.Equal(t, got.Code, cli.ExitServer)
 	}
 
-	got := kgs.Run(t, "", "health", "--addr", "https://"+clusterPort).Want(t, cli.ExitServer)
+	got := kgs.Run(t, "", "health", "--timeout", "1m", "--addr", "https://"+clusterPort).Want(t, cli.ExitServer)
 	clitest.CheckOneLine(t, got.Stderr, "cluster port", "--http-addr")
 	wantRun(t, cli.ExitOK, "keys take --addr "+clusterPort+","+node.URL)
 
