@@ -116,13 +116,13 @@ func diffSpace(got, want *Space) error {
 		return fmt.Errorf("%s: position %d is used as %v, want %v", want.Row.Name, pos, pair[0], pair[1])
 	}
 
-	for pos := uint64(0); pos < max(got.rowOf.end(), want.rowOf.end()); {
+	end := max(got.rowOf.end(), want.rowOf.end())
+	for pos := uint64(0); pos < end; {
 		if err := check(pos); err != nil {
 			return err
 		}
-		_, gotTo := got.rowOf.span(pos)
-		_, wantTo := want.rowOf.span(pos)
-		pos = min(gotTo, wantTo)
+		_, gotTo := got.rowOf.span(pos, end)
+		_, pos = want.rowOf.span(pos, gotTo)
 	}
 
 	far := maps.Clone(got.rowOf.far)

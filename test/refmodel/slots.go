@@ -1,9 +1,9 @@
 package refmodel
 
-const pageSize = 1024
+const pageSize = 1 << 14
 
 // slots is an array with a number for each position of a key space, 0 at first. A recovery
-// burns millions of positions alike, so a page whose numbers are all equal stores only one.
+// burns billions of positions alike, so a page whose numbers are all equal stores only one.
 type slots struct {
 	pages []page            // from position 0 on
 	far   map[uint64]uint32 // the numbers above the pages, without zeros: aliases lie anywhere
@@ -28,12 +28,23 @@ func (s *slots) get(pos uint64) uint32 {
 	return p.all
 }
 
-// span returns the number at pos, and an end up to which the following positions have it too.
-func (s *slots) span(pos uint64) (n uint32, to uint64) {
-	if pos < s.end() && s.pages[pos/pageSize].each == nil {
-		return s.get(pos), (pos/pageSize + 1) * pageSize
+// span returns the number at pos, and an end up to which the following positions have it too. The end is
+// at most limit, which must be above pos.
+func (s *slots) span(pos, limit uint64) (n uint32, to uint64) {
+	n = s.get(pos)
+	if pos >= s.end() {
+		return n, pos + 1
 	}
-	return s.get(pos), pos + 1
+
+	to = min(limit, (pos/pageSize+1)*pageSize)
+	if each := s.pages[pos/pageSize].each; each != nil {
+		for i, other := range each[pos%pageSize:][:to-pos] {
+			if other != n {
+				return n, pos + uint64(i)
+			}
+		}
+	}
+	return n, to
 }
 
 func (s *slots) set(pos uint64, n uint32) {
@@ -74,16 +85,18 @@ func (s *slots) grow(to uint64) {
 // fill replaces the zeros in [from, to) with n, and returns how many there were.
 func (s *slots) fill(from, to uint64, n uint32) (filled uint64) {
 	for pos := from; pos < to; {
-		had, end := s.span(pos)
+		had, end := s.span(pos, to)
 		switch {
 		case had != 0:
 			pos = end
-		case end-pos == pageSize && end <= to:
-			s.pages[pos/pageSize].all = n
+		case end-pos == pageSize:
+			s.pages[pos/pageSize] = page{all: n}
 			pos, filled = end, filled+pageSize
 		default:
-			s.set(pos, n)
-			pos, filled = pos+1, filled+1
+			for ; pos < end; pos++ {
+				s.set(pos, n)
+				filled++
+			}
 		}
 	}
 	return filled
@@ -92,9 +105,9 @@ func (s *slots) fill(from, to uint64, n uint32) (filled uint64) {
 // visit calls fn with all spans in [from, to) whose number is not 0, in any order.
 func (s *slots) visit(from, to uint64, fn func(from, to uint64, n uint32)) {
 	for pos := from; pos < min(to, s.end()); {
-		n, end := s.span(pos)
+		n, end := s.span(pos, to)
 		if n != 0 {
-			fn(pos, min(end, to), n)
+			fn(pos, end, n)
 		}
 		pos = end
 	}

@@ -42,9 +42,12 @@ func TestSlotsAreAnArray(t *testing.T) {
 				want[a] = n * random.Uint32N(2)
 				s.set(a, want[a])
 			}
-			for pos := range want {
-				if got := s.get(uint64(pos)); got != want[pos] {
-					t.Fatalf("seed %d: position %d has %d, want %d", seed, pos, got, want[pos])
+			for pos := uint64(0); pos < size; {
+				spanned, end := s.span(pos, size)
+				for ; pos < end; pos++ {
+					if got := s.get(pos); got != want[pos] || spanned != want[pos] {
+						t.Fatalf("seed %d: position %d has %d, and its span %d, want %d", seed, pos, got, spanned, want[pos])
+					}
 				}
 			}
 		}
