@@ -146,3 +146,27 @@ func TestTheWaitForVisitsEndsAfterThreeMinutes(t *testing.T) {
 		check.Equal(t, node.counts().Links, 1)
 	})
 }
+
+// lateReader gets its turn two seconds after it has caught up with the leader.
+type lateReader struct{ *testNode }
+
+func (n lateReader) CatchUpOnce(ctx context.Context) (context.Context, error) {
+	defer time.Sleep(2 * time.Second)
+	return n.testNode.CatchUpOnce(ctx)
+}
+
+// A follower may not have applied the visits that reached the log while the request waited for its turn.
+func TestAReportHasCountedOnlyUntilItsNodeCaughtUp(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"a": {Url: "https://t.org/", Tags: []string{"t"}}})
+		s := newServer(t, lateReader{node})
+
+		for _, path := range []string{"/v1/visits", "/v1/visits/links", "/v1/visits/reach?tag=t", "/v1/links/a/stats"} {
+			began := node.Now()
+			var report client.Counted
+			check.NoError(t, json.Unmarshal(send(t, s, "GET", path, "").wantStatus(200).Body.Bytes(), &report))
+			check.Less(t, report.CountedUntil.Sub(began).Abs(), time.Second)
+		}
+	})
+}

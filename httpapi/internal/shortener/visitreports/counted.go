@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/admission"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
@@ -21,13 +22,13 @@ import (
 // says up to when it has counted, and a client can wait for the rest.
 
 // readTime returns a time such that a read which starts now sees all that has reached the log before it.
-func (h *Handler) readTime(c echo.Context) time.Time {
+func (h *Handler) readTime(ctx context.Context, c echo.Context) time.Time {
 	now := h.Node.Now()
+	age := admission.SinceCatchUp(ctx)
 	if request.Level(c) == cluster.Local {
-		age, _ := h.Node.Age()
-		now = now.Add(-age)
+		age, _ = h.Node.Age()
 	}
-	return now.Truncate(time.Millisecond).UTC()
+	return now.Add(-age).Truncate(time.Millisecond).UTC()
 }
 
 // counted returns how far a report goes. unfolded is as in fsm.VisitReport.

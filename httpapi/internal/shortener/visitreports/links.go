@@ -30,7 +30,7 @@ const (
 
 // TopLinks is GET /v1/visits/top.
 func (h *Handler) TopLinks(ctx context.Context, c echo.Context) error {
-	q, links, err := h.readLinksQuery(c)
+	q, links, err := h.readLinksQuery(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (h *Handler) Reach(ctx context.Context, c echo.Context) error {
 		return problem.Field("tag").Invalidf("name the tag whose links to count")
 	}
 
-	readAt := h.readTime(c)
+	readAt := h.readTime(ctx, c)
 	reach, err := h.Node.Reach(ctx, request.Level(c), access.Domain(c), tag)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (h *Handler) Reach(ctx context.Context, c echo.Context) error {
 
 // VisitedLinks is GET /v1/visits/links.
 func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
-	q, links, err := h.readLinksQuery(c)
+	q, links, err := h.readLinksQuery(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -126,12 +126,12 @@ func (h *Handler) writeLinks(c echo.Context, q visitQuery, links fsm.VisitedQuer
 	}
 }
 
-func (h *Handler) readLinksQuery(c echo.Context) (q visitQuery, links fsm.VisitedQuery, err error) {
+func (h *Handler) readLinksQuery(ctx context.Context, c echo.Context) (q visitQuery, links fsm.VisitedQuery, err error) {
 	if q, err = readVisitQuery(c, h.Node.Now(), client.ExcludeBots); err != nil {
 		return q, links, err
 	}
 	links = fsm.VisitedQuery{Range: q.span(q.since(), q.before()), Domain: access.Domain(c), Tag: q.tag}
-	q.readAt = h.readTime(c)
+	q.readAt = h.readTime(ctx, c)
 	if links.Title, links.Visited, err = linkjson.FilterParams(c.QueryParams()); err != nil {
 		return q, links, err
 	}

@@ -44,7 +44,7 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 	}
 
 	of.VisitRange, of.Tag = q.span(q.edges...), q.tag
-	readAt := h.readTime(c)
+	readAt := h.readTime(ctx, c)
 	counts, err := h.Node.ReportVisits(ctx, request.Level(c), of)
 	if err != nil {
 		return err

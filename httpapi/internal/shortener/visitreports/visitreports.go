@@ -61,7 +61,7 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	readAt := h.readTime(c)
+	readAt := h.readTime(ctx, c)
 	key, v, err := h.Node.Visits(ctx, request.Level(c), key)
 	if err != nil {
 		return err
