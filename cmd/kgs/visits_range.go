@@ -93,7 +93,7 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, inUTC bool) (q
 func waitForVisits(ctx context.Context, s *remote.Session) error {
 	err := s.WaitForVisits(ctx)
 	switch refusal, isRefused := errors.AsType[*client.Error](err); {
-	case isRefused && refusal.Status == http.StatusNotFound: // the node runs 0.15.0
+	case isRefused && refusal.Status == http.StatusNotFound && refusal.Code != client.CodeDomainNotFound: // the node runs 0.15.0
 		fmt.Fprintln(s.Stderr, "warning: until all nodes are upgraded, the visits of the last two minutes may be missing")
 	case err != nil:
 		return fmt.Errorf("waiting for the latest visits: %w", err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestVisitsCommands(t *testing.T) {
@@ -83,6 +84,17 @@ func TestOnlyAnExportGoesOnWithoutTheLatestVisits(t *testing.T) {
 	kgs.Run(t, "", "links", "export", "--addr", url).Want(t, cli.ExitServer, `"key":"kept"`, "total_visits may be short", "disk space")
 	for _, command := range []string{"visits show --tag go", "visits links", "visits top", "links list --visited"} {
 		kgs.Run(t, "", strings.Fields(command+" --addr "+url)...).Want(t, cli.ExitServer, "waiting for the latest visits")
+	}
+}
+
+func TestOnlyAMissingRouteForTheWaitMeansAnOlderNode(t *testing.T) {
+	for code, isOlder := range map[string]bool{"not_found": true, "domain_not_found": false} {
+		url := clitest.API(t, map[string]http.HandlerFunc{
+			"GET /v1/visits/wait": clitest.Answer(404, `{"status":404,"code":"`+code+`"}`),
+		})
+
+		got := kgs.Run(t, "", "visits", "show", "--domain", "a.example", "--addr", url)
+		check.Equal(t, strings.Contains(got.Stderr, "until all nodes are upgraded"), isOlder)
 	}
 }
 
