@@ -121,7 +121,11 @@ func (d *draft) fill() error {
 		d.addNote(notePaused)
 	}
 
-	d.link.Rules = d.targets.over(d.link.Rules)
+	if d.m.Restore {
+		d.link.Rules = d.targets.over(d.link.Rules)
+	} else { // an import drops none of the row's rules
+		d.link.Rules = append(d.link.Rules, d.targets.over(nil)...)
+	}
 	d.includeLastDay()
 	fault := cmp.Or(d.setCodes(), d.checkPlaces(), d.setHistory())
 	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {

@@ -3,6 +3,8 @@ package linkfile
 import (
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestRulesAndPasswordsAsPeopleWriteThem(t *testing.T) {
@@ -31,4 +33,11 @@ func TestRulesAndPasswordsAsPeopleWriteThem(t *testing.T) {
 			t.Errorf("%s:\ngot  %s, %v\nwant %s", text, got, err, want)
 		}
 	}
+}
+
+func TestAnImportKeepsTheRulesBesideAColumnOfCountries(t *testing.T) {
+	const line = `{"url":"https://a.example/","rules":[{"countries":["DE"],"url":"https://de.example/"}],"geo":{"FR":"https://fr.example/"}}`
+	_, rows, err := readRows(strings.NewReader(line), Options{})
+	check.NoError(t, err)
+	check.Equal(t, len(rows[0].Link.Rules), 2)
 }
