@@ -192,6 +192,10 @@ func TestASpreadsheetUndoesNoLaterChange(t *testing.T) {
 	links("Key,URL,Version\n'fixed,https://a.example/,0 \n", "restore - --all --overwrite", cli.ExitServer, changed)
 	links("key,url,version\nanew,https://b.example/,7\n", "restore - --all --overwrite", cli.ExitOK, "")
 
+	// A damaged version does not switch the check off.
+	links("key,url,version\n'fixed,https://a.example/,#REF!\n", "restore - --all --overwrite", cli.ExitServer, "its version is not a number")
+	links("key,url,version\n'fixed,https://b.example/,#REF!\n", "restore - --all --overwrite", cli.ExitOK, "unchanged 1")
+
 	check.Equal(t, links(sheet, "restore - fixed --overwrite", cli.ExitOK, ""), "fixed\thttps://a.example/\n")
 	check.Contains(t, links(sheet, "restore - --all --overwrite --ignore version", cli.ExitOK, ""), "gone\t")
 }

@@ -62,7 +62,7 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 		row.basis, row.Rest = new(d.basis), d.rest()
 	}
 	row.Link, row.further = d.link, d.codes.further
-	row.FaultIfNew = d.past.faultIfNew
+	row.FaultIfNew = cmp.Or(d.past.faultIfNew, d.past.lost)
 	if m.Restore {
 		row.Untold = d.untold()
 		row.targets = d.toldTargets()

@@ -111,7 +111,6 @@ func (d *draft) setHistory() error {
 	if mayExist := d.m.DomainAt != nil && d.link.Alias != ""; d.past.lost != nil && !mayExist {
 		return d.past.lost
 	}
-	d.past.faultIfNew = cmp.Or(d.past.faultIfNew, d.past.lost)
 
 	if !d.m.KeepHistory {
 		if d.past.matters {
@@ -217,11 +216,14 @@ func (d *draft) version() *int {
 		return nil
 	}
 
-	version, err := countOf(strings.Trim(d.cells[at], spaces))
-	if err != nil || !c.export && !strings.HasPrefix(d.cells[c.column(fieldKey)], "'") {
+	cell := strings.Trim(d.cells[at], spaces)
+	if cell == "" || !c.export && !strings.HasPrefix(d.cells[c.column(fieldKey)], "'") {
 		return nil
 	}
-	return &version
+	if version, err := countOf(cell); err == nil {
+		return &version
+	}
+	return new(-1)
 }
 
 // tellsOwner reports whether the row names an owner, or says that the link has none. Only an

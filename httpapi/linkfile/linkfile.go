@@ -97,7 +97,7 @@ type Row struct {
 	// LastEdit is when the link had last been edited as the row was written: the zero time for
 	// never, and nil if the row does not tell. It is only set with Options.DomainAt.
 	LastEdit *time.Time
-	// Version is that of the link when 'kgs links export --spreadsheet' wrote the row; nil without Options.Restore.
+	// Version is that of the link when 'kgs links export --spreadsheet' wrote the row: -1 if unreadable, nil without Options.Restore.
 	Version *int
 
 	basis   *client.NewLink // see draft.basis; nil: the same as Link

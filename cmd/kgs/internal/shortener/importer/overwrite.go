@@ -69,6 +69,8 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 	switch {
 	case len(fields) == 0:
 		return im.existing(&link, want)
+	case im.isGuarded(row) && *row.Version < 0:
+		return rowResult{err: errBadVersion}
 	case im.isGuarded(row) && wasChangedSince(link, row):
 		return rowResult{err: fmt.Errorf("it was changed since the export, and differs in %s; %s", strings.Join(fields, ", "), adviceStale)}
 	case im.overwrite:
@@ -85,7 +87,11 @@ func (im *importer) settle(ctx context.Context, link client.Link, row linkfile.R
 
 const adviceStale = "to undo that, name its key instead of --all or --tag, or add --ignore version"
 
-var errDeletedSince = errors.New("it was deleted since the export; " + adviceStale)
+var (
+	errDeletedSince = errors.New("it was deleted since the export; " + adviceStale)
+	errBadVersion   = errors.New("its version is not a number, so the row may undo a later change; " +
+		"export the link again, name its key instead of --all or --tag, or add --ignore version")
+)
 
 // isGuarded reports whether a row must not undo what has happened to its link since the export.
 func (im *importer) isGuarded(row linkfile.Row) bool { return im.overwrite && row.Version != nil }
