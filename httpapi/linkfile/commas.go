@@ -65,7 +65,10 @@ func isTable(lines [][]byte, comma byte) bool {
 func cellsIn(line string, comma byte) int {
 	d := rowfile.Dialect{Comma: comma}
 	cells, err := d.Split([]byte(line))
-	if err != nil || len(cells) < 2 || strings.Trim(strings.Join(cells[1:], ""), spaces) == "" {
+	if err != nil && !strings.HasPrefix(line, `"`) { // a later cell has a stray quote, such as a ditto mark
+		cells = strings.Split(line, string(comma))
+	}
+	if len(cells) < 2 || strings.Trim(strings.Join(cells[1:], ""), spaces) == "" {
 		return 0
 	}
 	if comma == '\t' || strings.HasPrefix(line, `"`) || slices.ContainsFunc(cells[1:], startsURL().MatchString) {

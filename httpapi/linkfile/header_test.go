@@ -106,6 +106,17 @@ func TestHeaderInDoubtIsRefused(t *testing.T) {
 	check.Contains(t, got, "expires_at")
 }
 
+func TestAStatusThatRepeatsTheNameOfItsColumnCostsOnlyItsRow(t *testing.T) {
+	_, rows, err := readRows(strings.NewReader("Name,URL,Done\nMenu,https://a.test/,done\nFlyer,tbd,done\n"), Options{})
+	check.NoError(t, err)
+	check.Equal(t, len(rows), 2)
+}
+
+func TestADittoMarkMakesNoListOfATableWithoutAHeader(t *testing.T) {
+	_, err := Open(strings.NewReader("https://a.test/?id=0,sesame,\",2020-03-04\nhttps://a.test/?id=1,,,2020-03-05\n"), Options{})
+	check.ErrorIs(t, err, errNoHeader)
+}
+
 func TestASecondHeaderWithOtherColumnsStopsTheFile(t *testing.T) {
 	const table = "alias,url,title\nmenu,https://a.test/,Lunch\n"
 	for _, file := range []string{

@@ -102,7 +102,8 @@ func (h FirstHeader) IsRepeatedBy(number int, text []byte, cells []string) (bool
 }
 
 // namesColumns reports whether cells read like a header. A single name may also be a value, such as the title "Links".
-// So it counts only if the main column has a word too, and no cell has a number.
+// So it counts only if the main column has a word too, and no cell has a number. An unknown name in its own column is
+// rather a value, such as "paid" in the column paid, so it needs other evidence.
 func (h FirstHeader) namesColumns(cells []string) bool {
 	if widthOf(cells, nil) < 2 {
 		return false
@@ -114,10 +115,11 @@ func (h FirstHeader) namesColumns(cells []string) bool {
 	}
 
 	names, own := normalNames(trimmed), normalNames(h.Names)
-	known, risky := 0, 0
+	known, risky, hasEvidence := 0, 0, false
 	for i, meaning := range h.Meanings(trimmed[:len(names)]) {
 		if meaning&Known != 0 || names[i] != "" && slices.Contains(own, names[i]) {
 			known++
+			hasEvidence = hasEvidence || meaning&Known != 0 || i == h.Main || slices.Index(own, names[i]) != i
 		} else if meaning&Risky != 0 {
 			risky++
 		}
@@ -125,9 +127,9 @@ func (h FirstHeader) namesColumns(cells []string) bool {
 
 	hasMain := h.Main < len(names) && names[h.Main] != ""
 	if known != 1 || strings.ContainsAny(strings.Join(names, ""), "0123456789") {
-		return known > 1
+		return known > 1 && (hasEvidence || risky > 0)
 	}
-	return risky > 0 || hasMain && !h.readsOnly(trimmed[h.Main])
+	return risky > 0 || hasEvidence && hasMain && !h.readsOnly(trimmed[h.Main])
 }
 
 // readsOnly reports whether a name stands for the main column, and the table reads no other. Then no row can be misread.

@@ -140,6 +140,11 @@ func TestASecondHeaderIsSkippedOnlyIfItIsTheSame(t *testing.T) {
 	check.Contains(t, fmt.Sprint(err), "line 4 is a second header row")
 }
 
+func TestAStatusThatRepeatsTheNameOfItsColumnIsNoHeader(t *testing.T) {
+	const file = "no,name,paid\n770152,Ann,paid\nNULL,Bo,paid\n,Cy,paid\npending,,paid\n770153,Di,open\n"
+	check.DeepEqual(t, mustRead(t, file, pins, "no").texts(), []string{"770152", "pending", "770153"})
+}
+
 func TestALabelMakesATitleOfAllButAKey(t *testing.T) {
 	const table = "name,no\nAnn,770152\n"
 	check.DeepEqual(t, mustRead(t, "Exported on:,2026-05-01\n"+table, pins, "no").texts(), []string{"770152"})

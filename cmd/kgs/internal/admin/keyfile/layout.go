@@ -36,6 +36,15 @@ func (l layout) keyOf(row rowfile.GridLine) (key, fault string) {
 	return cells[l.column], ""
 }
 
+// namesIn returns the cells of a line that may be a header, which may be padded or have another separator.
+func (l layout) namesIn(row rowfile.GridLine) []string {
+	row.Text = strings.TrimRight(row.Text, rowfile.Separators+rowfile.Spaces)
+	if cells := row.Cells(l.separator); len(cells) > 1 {
+		return cells
+	}
+	return rowfile.LooseCells([]byte(row.Text))
+}
+
 func (l layout) hasSeveralValues(row rowfile.GridLine) bool {
 	return len(slices.DeleteFunc(row.Cells(l.separator), func(cell string) bool { return cell == "" })) > 1
 }
