@@ -19,10 +19,8 @@ func cutHostPadding(target string) (bare string, found bool) {
 	if !strings.HasSuffix(target, ",") && !strings.HasSuffix(target, ";") {
 		return target, false
 	}
-	if match := paddedHost().FindStringSubmatch(target); match != nil {
-		return match[1], true
-	}
-	return target, false
+	bare = paddedHost().ReplaceAllString(target, "$1")
+	return bare, bare != target
 }
 
 // withoutHostPadding is cutHostPadding for a cell with a target. JSON has no padding, and an export of

@@ -122,7 +122,6 @@ var products = []*product{
 }
 
 // productOf returns the product of a format, or if format is "", the first one whose signs match.
-// hasTypedSign says that the typedSigns of a product match instead.
 func productOf(has map[string]int, format string) *product {
 	isIt := func(sign []string) bool {
 		return !slices.ContainsFunc(sign, func(name string) bool { return has[name] == 0 })

@@ -258,14 +258,11 @@ func (d *draft) setDomain(host string) {
 	}
 
 	at := c.column(fieldDomain)
-	switch {
-	case at >= 0 && !strings.HasSuffix("."+c.normalLabel(at), "."+fieldDomain): // such as "custom domain", which most rows lack
-		d.link.Domain = cmp.Or(s.domain, host)
-	case at >= 0 && !strings.HasPrefix(c.cell(d.cells, fieldDomain), "{"):
-		d.link.Domain = s.domain
-	default:
-		d.link.Domain = host
+	hasColumn := at >= 0 && strings.HasSuffix("."+c.normalLabel(at), "."+fieldDomain) // most rows lack a "custom domain"
+	if hasColumn && !strings.HasPrefix(c.cell(d.cells, fieldDomain), "{") {
+		host = ""
 	}
+	d.link.Domain = cmp.Or(s.domain, host)
 }
 
 // setCustom gives each short URL of a row a link. The arguments are the host and the code of the short URL that the

@@ -134,7 +134,7 @@ func (f Form) hasKeyIn(phrase string) bool {
 
 	return slices.ContainsFunc(candidates, func(text string) bool {
 		standsAlone := text == phrase && !strings.Contains(text, " ") && !capitalized().MatchString(text)
-		return !isColumnName(text) && (standsAlone || !f.isProse(text)) && f.isKeyInAnyCase(text)
+		return !isColumnName(text) && (standsAlone || !f.isProse(text)) && (f.Accepts(text) || f.diagnose(text) == wrongCase)
 	})
 }
 
@@ -156,10 +156,6 @@ func (f Form) isProse(text string) bool {
 }
 
 func isColumnName(word string) bool { return slices.Contains(columnNames, strings.ToLower(word)) }
-
-func (f Form) isKeyInAnyCase(text string) bool {
-	return f.Accepts(text) || f.diagnose(text) == wrongCase
-}
 
 // isChoice reports whether the user has named the column with this text.
 func (r *Reader) isChoice(text string) bool {
