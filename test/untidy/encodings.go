@@ -41,7 +41,7 @@ func (e *editor) save(lines []string) string {
 	if !strings.HasSuffix(text, end) {
 		text += end
 	}
-	if strings.HasPrefix(first, "UTF-16") && strings.ContainsAny(text[cut:], "•“‘") { // these break up a run of ASCII
+	if strings.HasPrefix(first, "UTF-16BE") && strings.ContainsAny(text[cut:], "•“‘") { // these break up a run of ASCII
 		return encode(first, text)
 	}
 	if strings.HasPrefix(first, "UTF-16BE") && len(text)-cut < 12 { // in this order, even with one
