@@ -48,7 +48,7 @@ func TestVisits(t *testing.T) {
 		window.fetch = async (url, options) => {
 			window.requested.push(url.pathname);
 			const response = await realFetch(url, options);
-			if (!url.pathname.endsWith("/v1/visits") || url.searchParams.has("format") || !response.ok) return response;
+			if (!/v1.visits(.reach)?$/.test(url.pathname) || url.searchParams.has("format") || !response.ok) return response;
 			return Response.json({ ...await response.json(), lagging: true, counted_until: "2027-01-31T06:30:00Z" });
 		};
 	}`)
@@ -56,6 +56,7 @@ func TestVisits(t *testing.T) {
 	p.until(`!window.requested.some((path) => /reach|wait/.test(path))`)
 
 	p.choose("#presets", "7 days")
+	p.shows("#visit-reach", "1 of 1 link was visited, counted until 31 Jan 2027, 12:00:00.")
 	p.click("#hourly input")
 	p.until(`$$(".bars i").length === 168`)
 	p.ticksMatchBars(4)

@@ -42,7 +42,7 @@ export function drawVisits(parent, view, params, choose) {
     fact(range.bots ? "Bots, included" : "Bots, left out", count(report.bots)),
     stats ? fact("Last visit", lastVisit(stats))
       : fact(range.hourly ? "Most in an hour" : "Most in a day", count(Math.max(...periods.map(({ visits }) => visits)))));
-  put($("visit-reach"), view.reach ? `${count(view.reach.visited)} of ${plural(view.reach.links, "link")} ${view.reach.links === 1 ? "was" : "were"} visited.` : "");
+  put($("visit-reach"), view.reach ? describeReach(view.reach) : "");
   put($("visit-lag"), report.lagging ? `Counted until ${clockFormat.format(Date.parse(report.counted_until))}. Later visits are still being counted.` : "");
   render($("chart"), chart(periods, range.hourly, report.tz));
   put($("visit-caveat"), report.approximate
@@ -95,6 +95,12 @@ function top(title, rows = [], label, most = 6, remark = "") {
   return rows.length > 0 && h("div", { "data-key": title },
     h("h3", {}, title, remark && [" ", h("small", {}, remark)]), h("ol", { role: "list" }, (all ? rows : rows.slice(0, most)).map(line)),
     rows.length > most && button({ className: "plain small", onclick: toggle }, all ? "Show fewer" : `Show all ${rows.length}`));
+}
+
+// describeReach has its own note about the lag, because polling updates the report's note, but not this count.
+function describeReach({ visited, links, lagging, counted_until }) {
+  const text = `${count(visited)} of ${plural(links, "link")} ${links === 1 ? "was" : "were"} visited`;
+  return lagging ? `${text}, counted until ${clockFormat.format(Date.parse(counted_until))}. Reload to count again.` : `${text}.`;
 }
 
 const file = { ...json, read: (response) => response.blob(), patience: 600_000 }; // a million links take minutes
