@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -214,6 +215,11 @@ func serveOnce(t *testing.T, route string, status int, answer any) string {
 	method, path, _ := strings.Cut(route, " ")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
+		if r.URL.Path == "/v1/visits/wait" { // it precedes a report
+			clitest.Answer(http.StatusOK, `{"next_cursor":null}`)(w, r)
+			return
+		}
+
 		want := strings.Split(path, "/")
 		have := strings.Split(r.URL.Path, "/")
 		forNote := r.Method == http.MethodGet &&

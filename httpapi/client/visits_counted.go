@@ -16,6 +16,10 @@ type Counted struct {
 	Lagging bool `json:"lagging,omitempty"`
 }
 
+// maxVisitsWait is longer than the three minutes after which a node ends the wait. It matters if something between the
+// client and the node repeats an answer.
+const maxVisitsWait = 4 * time.Minute
+
 // WaitForVisits returns once all reports and lists include the visits that are in the cluster's log now. A busy
 // cluster counts visits in rounds, a minute apart, and WaitForVisits starts the next round at once. So it returns
 // within seconds, and at once if the cluster is quiet. It fails after three minutes, or if the disks are full.
@@ -27,6 +31,9 @@ func (c *Client) WaitForVisits(ctx context.Context) error {
 		NextCursor string `json:"next_cursor"`
 	}
 	patient := func(o *options) { o.hold = attemptTimeout } // a node that holds this call is not slow
+
+	ctx, cancel := context.WithTimeout(ctx, maxVisitsWait)
+	defer cancel()
 
 	for query := (url.Values{}); ; {
 		got, err := read[step](ctx, c, "/v1/visits/wait", query, []Option{patient})
