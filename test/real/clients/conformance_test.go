@@ -61,6 +61,7 @@ func TestConformance(t *testing.T) {
 				s.waitingCalls(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
+				t.Run("one address with a node that is cut off", s.oneAddressCutOff)
 				t.Run("outage", func(t *testing.T) { s.endure(t, outage, arrive, &ready) })
 			})
 		})

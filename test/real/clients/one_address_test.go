@@ -15,41 +15,6 @@ import (
 
 // oneAddress checks calls through a load balancer that keeps choosing a faulty node.
 func (s subject) oneAddress(cases *group, front *proxy) {
-	cases.run("one address with a node that is cut off", func(t *testing.T) {
-		const refusals = 5
-		var mu sync.Mutex
-		var required []bool // whether each attempt requires a leader, in the order of arrival
-		conns := map[string]bool{}
-		noting := func(f fault) fault {
-			return func(w http.ResponseWriter, r *http.Request, forward func() response) {
-				mu.Lock()
-				required = append(required, strings.Contains(r.Header.Get("Prefer"), "require-leader"))
-				conns[r.RemoteAddr] = true
-				mu.Unlock()
-				f(w, r, forward)
-			}
-		}
-		deleted := func(w http.ResponseWriter, _ *http.Request, _ func() response) { w.WriteHeader(http.StatusNoContent) }
-
-		// fetch would share the connections to front with other cases.
-		script := startProxy(t, front.nodes).script(append(slices.Repeat([]fault{noting(noLeader)}, refusals), noting(deleted))...)
-		began := time.Now()
-		s.want(t, order{Op: "delete", Key: "a", Version: 1, Addrs: script.addrs[:1]}, ok, "")
-		mayHaveHedged := time.Since(began) >= maxSilence
-
-		mu.Lock()
-		defer mu.Unlock()
-		if mayHaveHedged {
-			// A hedge opens a connection, and can overtake an earlier attempt or cancel it.
-			check.Less(t, strings.Count(fmt.Sprint(required), "true"), 5)
-			return
-		}
-		check.DeepEqual(t, required, []bool{true, true, true, true, false, false})
-		if len(conns) > refusals {
-			t.Errorf("each of %d attempts has opened a connection, although none was closed", len(conns))
-		}
-	})
-
 	cases.run("one address with a silent node", func(t *testing.T) {
 		var requests atomic.Int32
 		script := front.script(func(w http.ResponseWriter, r *http.Request, _ func() response) {
@@ -90,4 +55,41 @@ func (s subject) oneAddress(cases *group, front *proxy) {
 			return requests.Load() <= 3*calls, "the client keeps sending copies to slow nodes"
 		})
 	})
+}
+
+// oneAddressCutOff checks a call through a load balancer that keeps choosing a node without a leader. It can judge the
+// order of the attempts only if the call is quick, so it must not run beside the client's other cases.
+func (s subject) oneAddressCutOff(t *testing.T) {
+	const refusals = 5
+	var mu sync.Mutex
+	var required []bool // whether each attempt requires a leader, in the order of arrival
+	conns := map[string]bool{}
+	noting := func(f fault) fault {
+		return func(w http.ResponseWriter, r *http.Request, forward func() response) {
+			mu.Lock()
+			required = append(required, strings.Contains(r.Header.Get("Prefer"), "require-leader"))
+			conns[r.RemoteAddr] = true
+			mu.Unlock()
+			f(w, r, forward)
+		}
+	}
+	deleted := func(w http.ResponseWriter, _ *http.Request, _ func() response) { w.WriteHeader(http.StatusNoContent) }
+
+	// fetch would reuse the connections that other cases have left to their proxy.
+	script := startProxy(t, s.cluster.URLs()).script(append(slices.Repeat([]fault{noting(noLeader)}, refusals), noting(deleted))...)
+	began := time.Now()
+	s.want(t, order{Op: "delete", Key: "a", Version: 1, Addrs: script.addrs[:1]}, ok, "")
+	mayHaveHedged := time.Since(began) >= maxSilence
+
+	mu.Lock()
+	defer mu.Unlock()
+	if mayHaveHedged {
+		// A hedge opens a connection, and can overtake an earlier attempt or cancel it.
+		check.Less(t, strings.Count(fmt.Sprint(required), "true"), 5)
+		return
+	}
+	check.DeepEqual(t, required, []bool{true, true, true, true, false, false})
+	if len(conns) > refusals {
+		t.Errorf("each of %d attempts has opened a connection, although none was closed", len(conns))
+	}
 }
