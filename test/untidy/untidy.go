@@ -187,8 +187,12 @@ func (e *editor) changeColumns(rows [][]string, first *[]string) {
 
 	header := rows[0]
 	if !e.isSorted && e.sometimes("rename columns") { // sorted rows would not show which header is theirs
-		for i, name := range header {
-			header[i] = cmp.Or(e.table.Renamed[name], name)
+		var renamed []string
+		for _, name := range header {
+			renamed = append(renamed, cmp.Or(e.table.Renamed[name], name))
+		}
+		if !slices.Equal(renamed, *first) { // or the new names would hide that the columns are reversed
+			copy(header, renamed)
 		}
 	}
 	if !slices.Equal(header, *first) {
