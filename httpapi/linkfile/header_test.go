@@ -112,6 +112,11 @@ func TestAStatusThatRepeatsTheNameOfItsColumnCostsOnlyItsRow(t *testing.T) {
 	check.Equal(t, len(rows), 2)
 }
 
+func TestALabelMakesNoTitleOfARowBelowAPaddedHeader(t *testing.T) {
+	_, err := linksOf("title;url,,\nNote:;https://a.test/,,\nurl;title\nhttps://b.test/;Shoes\n", Options{})
+	check.Contains(t, fmt.Sprint(err), "line 2 could be a row")
+}
+
 func TestADittoMarkMakesNoListOfATableWithoutAHeader(t *testing.T) {
 	_, err := Open(strings.NewReader("https://a.test/?id=0,sesame,\",2020-03-04\nhttps://a.test/?id=1,,,2020-03-05\n"), Options{})
 	check.ErrorIs(t, err, errNoHeader)

@@ -29,7 +29,7 @@ func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 
 	t.Padding = p.Padding
 	if t.Padding != "" {
-		m.note(fmt.Sprintf(notePadding, t.Padding))
+		m.note(fmt.Sprintf("the header ends with %q, which is removed from the end of each row", t.Padding))
 	}
 
 	t.findDialect(p.Lines)

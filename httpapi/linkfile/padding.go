@@ -6,10 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/internal/lazy"
 )
 
-const (
-	notePadding     = "the header ends with %q, which is removed from the end of each row"
-	notePaddingHost = "a comma or a semicolon directly after the host is removed"
-)
+const notePaddingHost = "a comma or a semicolon directly after the host is removed"
 
 // paddedHost matches a URL without a path that ends with separators, which no host or port has.
 var paddedHost = lazy.Regexp(`^((?i:https?)://[^/?#,;\s]+)[,;][,;\s]*$`)

@@ -142,11 +142,12 @@ func (p *Preview) bestRow(v Vocabulary) (header *Header, err error) {
 // aboveRows returns the lines at the top of a file that could not be rows, and the first line that could, or nil.
 // Only the former can be a title or the header. A title may mention data, unless isStrict is set or names precede it.
 func (v Vocabulary) aboveRows(lines []*Header, isStrict bool) (top []*Header, first *Header) {
+	none := FirstHeader{Vocabulary: v, Main: MaxLine} // finds names that padding hides
 	for i, line := range lines {
 		if line.isData && isStrict || v.couldBeRow(line) {
 			return lines[:i], line
 		}
-		isStrict = isStrict || !line.isData && line.isSure()
+		isStrict = isStrict || !line.isData && (line.isSure() || none.namesColumns(LooseCells(line.Text)))
 	}
 	return lines, nil
 }
