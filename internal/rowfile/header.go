@@ -169,6 +169,8 @@ func (p *Preview) rowAt(first int, v Vocabulary, filled map[byte]map[int]bool) (
 	// Spreadsheets keep the line breaks in names, within quotes.
 	row = p.asHeader(bytes.Join(p.Lines[first:last+1], []byte(" ")), v, filled)
 	if row != nil {
+		start := p.Lines[first] // a stray quote may have joined a row to a header below it
+		row.isData = row.isData || last > first && v.IsData(start) && v.couldBeRow(&Header{Text: start, isData: true})
 		row.last = last
 		row.Line = p.numbers[first]
 		row.End = p.numbers[last]

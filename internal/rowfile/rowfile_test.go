@@ -126,3 +126,18 @@ func TestWordsOfAWorkbook(t *testing.T) {
 		t.Errorf("got %q, %v; want the three words", got, err)
 	}
 }
+
+func TestAStrayQuoteJoinsNoRowToASecondHeader(t *testing.T) {
+	const text = `"code","reference","buyer"
+"48201937465A","Bo","
+"buyer";"reference";"code"
+"Ann";"1001";"7KQ2M9XW4TBE"
+`
+	f, err := Open(strings.NewReader(text), Columns{
+		Known:    []string{"code", "reference"},
+		FitsMain: func(cell string) bool { return len(cell) == 12 },
+	})
+	if err == nil && f.HeaderLine != 1 {
+		t.Errorf("the header is in line %d, want 1", f.HeaderLine)
+	}
+}
