@@ -21,6 +21,7 @@ type keyState struct {
 	receipt string // of the lease
 	alias   bool   // bound as an alias, or burned: not a key that was leased
 	blocked bool   // by a restore; only the replay knows whether that has kept its lease
+	lost    bool   // burned by a recovery that lost its lease; the receipt still permits one link
 	url     string
 	free    time.Duration // when a key that was returned may be leased again
 	logged  int           // steps so far whose place in the log is known
@@ -101,10 +102,10 @@ func (s keyState) restored(e step) (bool, keyState) {
 }
 
 // recovered is the state after a recovery. Keys that were given in what is lost, or
-// returned, are burned; no receipt from before is good any more.
+// returned, are burned; no receipt from before is good for a return any more.
 func (s keyState) recovered(lost bool) keyState {
 	if lost || s.phase == returned {
-		return keyState{phase: deleted, alias: true}
+		return keyState{phase: deleted, alias: true, lost: lost}
 	}
 	s.receipt = ""
 	return s
@@ -117,6 +118,10 @@ func (s keyState) accepts(e step) (bool, keyState) {
 		return fresh, keyState{phase: leased, receipt: e.GotReceipt}
 	case Create:
 		if e.TakenKey != "" {
+			if s.lost && e.Receipt != "" {
+				return true, s.binds(false, e.URL)
+			}
+
 			// A key that was leased again may have been lost with a leader's buffer. Then who
 			// had it before is as good as anybody.
 			return s.phase == leased || s.phase == returned && s.free <= e.Return, s.binds(false, e.URL)

@@ -92,6 +92,22 @@ func TestLinearizableOutcomes(t *testing.T) {
 	})
 }
 
+func TestOnlyAReceiptBindsAKeyThatARecoveryHasLost(t *testing.T) {
+	recovery := req(4, 4, Op{Kind: Recover, GotKeys: []string{"a"}})
+	withReceipt := func(op Op) Op {
+		op.Receipt = "r"
+		return op
+	}
+	first, second := taken(5, 6, "a", "u"), taken(7, 8, "a", "v")
+
+	judge(t, Linearizable, []judgement{
+		{"with the receipt", "", []Op{recovery, withReceipt(first), get(7, 8, "a", "u")}},
+		{"without a receipt", noOrder, []Op{recovery, first}},
+		{"twice", noOrder, []Op{recovery, withReceipt(first), withReceipt(second)}},
+		{"after the link's deletion", noOrder, []Op{recovery, withReceipt(first), remove(6, 7, "a"), withReceipt(taken(8, 9, "a", "v"))}},
+	})
+}
+
 func TestLinearizableRestores(t *testing.T) {
 	x, f := alias(0, 10, "x", "u"), backup(11, 12, "f")
 	key := "aB3xZ9"
