@@ -3,9 +3,11 @@ package sim
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
@@ -63,9 +65,9 @@ var lostMajority = &fault{
 	},
 }
 
-// resumeKeyspaces confirms that no key space is missing, and resumes the suspended ones with empty lists, because
-// the margin must cover the few keys that their users take. The printer nearly uses up its key spaces, so it
-// resumes them itself.
+// resumeKeyspaces confirms that no key space is missing, and resumes the suspended ones. Their lists are empty, because
+// the margin must cover the few keys that their users take, unless the key space is nearly used up: the margin is at
+// most half of the keys that are left. The printer resumes its key spaces itself.
 func (w *world) resumeKeyspaces(p *process) {
 	if p == nil {
 		return
@@ -75,14 +77,43 @@ func (w *world) resumeKeyspaces(p *process) {
 	var list struct{ Keyspaces []suspendable }
 	w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces?all=true", Timeout: patience}).Decode(&list)
 	for _, space := range list.Keyspaces {
-		if space.Suspension != "" && !printerSpace.MatchString(space.Name) {
+		if space.Suspension == "" || printerSpace.MatchString(space.Name) {
+			continue
+		}
+		if space.Left >= marginSuffices || w.listInUse(p, space.Name, w.keysTakenFrom(space.Name)) {
 			w.counts.fault("a key space is resumed", w.resume(p, space))
 		}
 	}
 }
 
+// marginSuffices is the number of keys left, and so burned, from which the margin covers what a recovery loses.
+const marginSuffices = 1000
+
+func (w *world) keysTakenFrom(name string) (keys []string) {
+	for _, op := range w.history.Ops() {
+		if op.Kind == oracle.Take && op.Keyspace == name {
+			keys = append(keys, op.GotKeys...)
+		}
+	}
+	return keys
+}
+
+// listInUse sends the list that a suspended key space waits for, and reports whether all of it has arrived.
+func (w *world) listInUse(p *process, name string, keys []string) bool {
+	for part := range slices.Chunk(keys, fsm.MaxExclude) {
+		body := wire.Object("keyspace", name, "keys", part, "in_use", true)
+		if w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keys/exclude", Body: body, Timeout: patience}).Status != http.StatusOK {
+			return false
+		}
+	}
+	return true
+}
+
 // suspendable is what a resume needs of a key space.
-type suspendable struct{ Name, Suspension string }
+type suspendable struct {
+	Name, Suspension string
+	Left             uint64
+}
 
 // resume reports whether it has ended a suspension.
 func (w *world) resume(p *process, space suspendable) bool {

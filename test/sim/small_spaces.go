@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
@@ -89,13 +88,9 @@ func (v *printer) resume(p *process, name string) {
 	}
 
 	// The vouchers of other key spaces merely count as invalid.
-	for part := range slices.Chunk(slices.Sorted(maps.Keys(v.printed)), fsm.MaxExclude) {
-		body := wire.Object("keyspace", name, "keys", part, "in_use", true)
-		if v.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keys/exclude", Body: body, Timeout: patience}).Status != http.StatusOK {
-			return
-		}
+	if v.w.listInUse(p, name, slices.Sorted(maps.Keys(v.printed))) {
+		v.w.counts.fault("a key space is resumed with its keys", v.w.resume(p, space))
 	}
-	v.w.counts.fault("a key space is resumed with its keys", v.w.resume(p, space))
 }
 
 // open creates a key space unless it exists, and prints some vouchers. It reports whether it was new.

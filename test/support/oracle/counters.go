@@ -140,7 +140,7 @@ func (m *matching) grantedFault(a *account, c Counters, returned uint64) string 
 func (m *matching) excludedFault(c Counters, h *History) string {
 	var added uint64
 	maybeIssued := map[string]bool{}
-	for _, x := range m.executed {
+	for _, x := range slices.Concat(m.executed, m.listed) {
 		if op := x.command.GetExcludeKeys(); op.GetKeyspace() == c.Name && !op.DryRun {
 			added += x.result.Excluded.Added
 			for _, i := range x.result.Excluded.MaybeIssued {

@@ -31,7 +31,7 @@ func signature(c *pb.Command) string {
 		o.Kind = Restore
 	case *pb.Command_ExcludeKeys:
 		if op.ExcludeKeys.InUse {
-			return "" // the history has no key space that is resumed with a list
+			return "" // a history does not have the lists of keys in use
 		}
 		o.Kind = Exclude
 		o.Keyspace = op.ExcludeKeys.Keyspace
