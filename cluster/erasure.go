@@ -23,7 +23,13 @@ type (
 // Compact does not wait for the members. Call it with the index 0, and then, on any node, with the Index of its last
 // result, until that is Done or a member has failed. The start is refused with ErrRefused unless every member answers.
 func (n *Node) Compact(ctx context.Context, index uint64) (Compaction, error) {
-	return erasure.Compactor{Local: n.eraser, Client: n.client, DeleteExpired: n.DeleteDueLinks}.Step(ctx, index)
+	compactor := erasure.Compactor{
+		Local:         n.eraser,
+		Client:        n.client,
+		ReachLeader:   func(ctx context.Context) error { return n.CatchUp(ctx, Linearizable) },
+		DeleteExpired: n.DeleteDueLinks,
+	}
+	return compactor.Step(ctx, index)
 }
 
 // answerCompact starts a compaction for the node at which an admin has asked for it.

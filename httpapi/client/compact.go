@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/kgs-cluster/kgs/internal/cancelable"
 )
 
 // Compaction is the progress of [Client.Compact].
@@ -61,7 +59,11 @@ func (c *Client) Compact(ctx context.Context, progress func(Compaction)) (Compac
 		}
 
 		last = now
-		cancelable.Sleep(ctx, pause)
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return last, ctx.Err()
+		}
 	}
 }
 

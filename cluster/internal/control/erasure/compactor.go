@@ -53,6 +53,9 @@ type Compactor struct {
 	Local  *Eraser
 	Client *rpc.Client
 
+	// ReachLeader fails unless this node has a leader.
+	ReachLeader func(context.Context) error
+
 	// DeleteExpired returns once the cluster has deleted the links whose retention has ended.
 	DeleteExpired func(context.Context) error
 }
@@ -93,6 +96,11 @@ func (c Compactor) Step(ctx context.Context, index uint64) (Compaction, error) {
 // begin checks that a compaction can succeed, deletes the expired links, and writes the empty entry that the logs keep.
 // It returns that entry's index, or 0 if expired links are left.
 func (c Compactor) begin(ctx context.Context) (uint64, error) {
+	// A node that is cut off must not blame the other members, so that its caller tries another node.
+	if err := c.ReachLeader(ctx); err != nil {
+		return 0, err
+	}
+
 	cfg := c.Local.cfg
 	members, err := cfg.Peers.Poll(ctx, peers.All)
 	if err != nil {

@@ -119,6 +119,27 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"ResumeRolledBack": func(ctx context.Context, c *client.Client) error {
 		return second(c.ResumeRolledBack(ctx, 0))
 	},
+	"Compact": func(ctx context.Context, c *client.Client) error {
+		// It sends requests until the members are done, so one answer is enough here.
+		polling, stop := context.WithCancel(ctx)
+		defer stop()
+
+		answered := false
+		_, err := c.Compact(polling, func(client.Compaction) {
+			answered = true
+			stop()
+		})
+		if answered {
+			return nil
+		}
+		return err
+	},
+	"Reach": func(ctx context.Context, c *client.Client) error {
+		return second(c.Reach(ctx, "spring"))
+	},
+	"WaitForVisits": func(ctx context.Context, c *client.Client) error {
+		return c.WaitForVisits(ctx)
+	},
 	"ConfirmKeyspaces": func(ctx context.Context, c *client.Client) error {
 		return second(c.ConfirmKeyspaces(ctx))
 	},
