@@ -48,7 +48,8 @@ func TestLinksHaveNoFormulas(t *testing.T) {
 			AllTime:     4,
 		}},
 	}
-	want := "'-k,go.example,https://go.example/-k,\"https://a.example/; '=1\",'@t,\"'+a;'=b\",1,2,3,4" + covered
+	want := "'-k,go.example,https://go.example/-k,\"https://a.example/; '=1\",'@t,\"'+a;'=b\",1,2,3,4" +
+		strings.TrimSuffix(covered, "\n") + ",,\n"
 	if got := string(Links(page)); got != want || strings.Count(got, ",") != strings.Count(LinksHeader, ",") {
 		t.Errorf("got\n%s%swant\n%s", LinksHeader, got, want)
 	}

@@ -15,7 +15,7 @@ import (
 func TestTermsOfCodes(t *testing.T) {
 	for body, want := range map[string]cluster.CodeTerms{
 		`{"label":"spring","uses":3,"ttl":"2d"}`: {Label: "spring", Uses: 3, TTL: 48 * time.Hour},
-		`{"expires_at":"1970-01-02"}`:            {ExpiresAt: 86_400_000},
+		`{"expires_at":"1970-01-02T00:00:00Z"}`:  {ExpiresAt: 86_400_000},
 	} {
 		take := cluster.TakeRequest{Count: 1}
 		if err := decodeKeyRequest([]byte(body), &take); err != nil || take.Terms != want {
