@@ -111,7 +111,7 @@ func (h FirstHeader) namesColumns(cells []string) bool {
 
 	var trimmed []string // without padding
 	for _, cell := range cells {
-		trimmed = append(trimmed, strings.Trim(cell, Spaces+Separators+`"`))
+		trimmed = append(trimmed, strings.Trim(cell, Filler+`"`))
 	}
 
 	names, own := normalNames(trimmed), normalNames(h.Names)

@@ -42,6 +42,9 @@ const Separators = ",;\t|"
 // Spaces are trimmed from cells. Some are invisible: they come from web pages and word processors.
 const Spaces = blanks + "\u00a0\u200b\u200c\u200d\u2060\u202f\ufeff"
 
+// Filler is what a run of empty cells consists of: Separators and Spaces.
+const Filler = ",;|" + Spaces
+
 // Row is a row of a file that is not blank.
 type Row struct {
 	Line  int      // on which it begins, from 1

@@ -38,7 +38,7 @@ func (l layout) keyOf(row rowfile.GridLine) (key, fault string) {
 
 // namesIn returns the cells of a line that may be a header, which may be padded or have another separator.
 func (l layout) namesIn(row rowfile.GridLine) []string {
-	row.Text = strings.TrimRight(row.Text, rowfile.Separators+rowfile.Spaces)
+	row.Text = strings.TrimRight(row.Text, rowfile.Filler)
 	if cells := row.Cells(l.separator); len(cells) > 1 {
 		return cells
 	}

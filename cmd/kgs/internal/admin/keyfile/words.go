@@ -63,7 +63,7 @@ func (f Form) isKeyCell(cell string) bool {
 
 // hasKeyCell reports whether one of some separators splits a key or a reformatted number off a line.
 func (f Form) hasKeyCell(l rowfile.GridLine, separators string) bool {
-	l.Text = strings.TrimRight(l.Text, rowfile.Separators+rowfile.Spaces) // padding
+	l.Text = strings.TrimRight(l.Text, rowfile.Filler)
 	return strings.ContainsFunc(separators, func(separator rune) bool {
 		return slices.ContainsFunc(l.Cells(separator), f.isKeyCell)
 	})
