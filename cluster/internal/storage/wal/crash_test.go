@@ -169,12 +169,13 @@ func TestPowerLoss(t *testing.T) {
 		}
 		for fs.after == nil {
 			next := now.clone()
+			_, batchBefore := l.Progress()
 			err, rewrote := change(random, l, &next)
 			possible = append([]model{now, next}, doubt...)
 			if err == nil {
-				now, doubt = next, nil
-				if fs.after == nil {
-					possible = []model{now}
+				now = next
+				if _, batch := l.Progress(); batch > batchBefore { // an erasure may write no batch to replace a failed one
+					doubt = nil
 				}
 				if rewrote {
 					rewrites++
