@@ -364,3 +364,26 @@ func TestATornWriteDoesNotComeBack(t *testing.T) {
 		}
 	}
 }
+
+// An erasure begins a new segment. A failed write at the end of the old one would have the number of its first batch.
+func TestAnErasureReplacesAFailedWrite(t *testing.T) {
+	fs := &crashingFS{MemFS: vfs.NewCrashableMem(), random: rand.New(rand.NewPCG(1, 1)), left: -1}
+	l := newLog(t, fs)
+	if err := errors.Join(syncRoot(fs), l.StoreLogs(run(1, 3, 1))); err != nil {
+		t.Fatal(err)
+	}
+	fs.left, fs.fail = 2, syscall.ENOSPC // of the sync after the next write
+	if err := l.StoreLogs(run(4, 4, 1)); err == nil {
+		t.Fatal("the write has not failed")
+	}
+
+	// The process ends before the copy takes the place of the old segment.
+	first, err := l.sealFirstSegment()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer first.release()
+	if got, want := contents(t, newLog(t, fs.MemFS)), "1@1 2@1 3@1 "; got != want {
+		t.Errorf("after a restart the log is %q, want %q", got, want)
+	}
+}
