@@ -77,7 +77,7 @@ func TestS3SaveAndRestore(t *testing.T) {
 		w.Write(backup[:len(backup)-1])
 	}))
 	defer truncating.Close()
-	env.kgsFails(t, "damaged", "snapshot", "save", object, "--addr", truncating.URL)
+	env.kgsFails(t, "damaged", "snapshot", "save", object, "--yes", "--addr", truncating.URL)
 	for upload := range s3.ListIncompleteUploads(t.Context(), "backups", name, true) {
 		t.Errorf("left behind: %+v", upload)
 	}

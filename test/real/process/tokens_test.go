@@ -144,12 +144,12 @@ func TestASingleNodeAdmitsNobodyUntilItsAdminSaysSo(t *testing.T) {
 	admin.kgs(t, "status", "--check", "--timeout", "1m")
 
 	stranger := c.Join("n2")
-	proc.Until(t, patience, func() (bool, string) {
-		log := stranger.Output.String()
-		return strings.Contains(log, "admits no new member"), log
-	})
-	check.Equal(t, stranger.Ready(), false)
+	if stranger.WaitExit(patience) == 0 {
+		t.Error("the refused node has exited with 0")
+	}
+	check.Contains(t, stranger.Output.String(), "admits no new member")
 
 	restartAdding(n1, "--insecure")
+	stranger.Start()
 	stranger.WaitReady(patience)
 }
