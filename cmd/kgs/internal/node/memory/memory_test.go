@@ -3,6 +3,8 @@ package memory
 import (
 	"runtime/debug"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/gctune"
 )
 
 func TestShare(t *testing.T) {
@@ -63,7 +65,7 @@ func TestFullCachesFit(t *testing.T) {
 			p := Divide(budget, blocks)
 			for onHeap, caches := range map[bool]int{true: p.Blocks + p.Links, false: p.Links} {
 				heap := p.heapBudget(onHeap)
-				if got := tuningFor(heap, usage{live: int64(caches)<<20 + others}).limit; got != heap {
+				if got := tunerFor(heap).Limit(gctune.Usage{Live: int64(caches)<<20 + others}); got != heap {
 					t.Errorf("%v, blocks on the heap: %v: the limit is %d MiB, want %d", p, onHeap, got>>20, heap>>20)
 				}
 			}
@@ -75,24 +77,25 @@ func TestFullCachesFit(t *testing.T) {
 func TestTuning(t *testing.T) {
 	const budget = 1 << 30
 	for live := int64(1 << 20); live < 8<<30; live += live / 16 {
-		got := tuningFor(budget, usage{live: live})
-		garbage := live * int64(got.percent) / 100
+		usage := gctune.Usage{Live: live}
+		limit := tunerFor(budget).Limit(usage)
+		garbage := live * int64(tunerFor(budget).Percent(usage)) / 100
 		if garbage > max(room, live/4) || garbage < min(room*2/3, 8*live) {
 			t.Fatalf("%d bytes of garbage beside %d live ones; want garbage <= %d and garbage >= %d",
 				garbage, live, max(room, live/4), min(room*2/3, 8*live))
 		}
-		if least := max(budget, live*5/4); got.limit < least || got.limit > least+limitStep {
-			t.Fatalf("a limit of %d bytes for %d live ones", got.limit, live)
+		if least := max(budget, live*5/4); limit < least || limit > least+limitStep {
+			t.Fatalf("a limit of %d bytes for %d live ones", limit, live)
 		}
 	}
 }
 
 // The figures are those of a node with full caches and 2,000 busy connections, in a container of 1 GiB.
 func TestACrowdLeavesRoomForGarbage(t *testing.T) {
-	crowd := usage{live: 585 << 20, overhead: 165 << 20}
-	limit := tuningFor(768<<20, crowd).limit
+	crowd := gctune.Usage{Live: 585 << 20, Overhead: 165 << 20}
+	limit := tunerFor(768 << 20).Limit(crowd)
 
-	if garbage := limit - crowd.live - crowd.overhead; garbage < 100<<20 {
+	if garbage := limit - crowd.Live - crowd.Overhead; garbage < 100<<20 {
 		t.Errorf("the limit leaves %d MiB for garbage, want at least 100", garbage>>20)
 	}
 	if limit > 900<<20 {
@@ -101,20 +104,9 @@ func TestACrowdLeavesRoomForGarbage(t *testing.T) {
 }
 
 func TestOverheadDoesNotFillASmallContainer(t *testing.T) {
-	limit := tuningFor(192<<20, usage{live: 110 << 20, overhead: 100 << 20}).limit
+	limit := tunerFor(192 << 20).Limit(gctune.Usage{Live: 110 << 20, Overhead: 100 << 20})
 	if limit != 216<<20 {
 		t.Errorf("the limit is %d MiB, want 216", limit>>20)
-	}
-}
-
-func TestStacksCountAsOverhead(t *testing.T) {
-	const goroutines, smallestStack = 10_000, 2 << 10
-	for range goroutines {
-		go func() { <-t.Context().Done() }()
-	}
-
-	if got := readUsage().overhead; got < goroutines*smallestStack {
-		t.Errorf("the overhead is %d bytes, want at least %d", got, goroutines*smallestStack)
 	}
 }
 
