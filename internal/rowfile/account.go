@@ -79,12 +79,9 @@ type FirstHeader struct {
 	Main  int      // the index of the column that a row needs
 }
 
-// IsRepeatedBy reports whether a line is the same header again, which a reader skips. If the line names other columns,
-// and could not be a row, the error stops the reader: the rows below it would get the wrong meanings.
+// IsRepeatedBy reports whether a line without data is the same header again, which a reader skips. If the line names
+// other columns, and could not be a row, the error stops the reader: the rows below it would get the wrong meanings.
 func (h FirstHeader) IsRepeatedBy(number int, text []byte, cells []string) (bool, error) {
-	if h.IsData(text) {
-		return false, nil
-	}
 	if h.Names != nil && slices.Equal(normalNames(cells), normalNames(h.Names)) {
 		return true, nil
 	}

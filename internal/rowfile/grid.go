@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -25,13 +26,12 @@ type Grid struct {
 	Empty int        // the rows so far that have separators or quotes, but no value
 
 	records Records
-	wanted  Wanted
-}
+	mayBe   func(cell string) bool // a value that the caller looks for; such a line is no frame
+	isSure  func(cell string) bool // such a value shows that its line is a row
 
-// Wanted describes the values that the caller of a Grid looks for.
-type Wanted struct {
-	MayBe  func(cell string) bool // such a line is no frame
-	IsSure func(cell string) bool // such a cell shows that its line is a row
+	header FirstHeader
+	shape  Shape
+	top    map[string]bool // the title and the header, which joined exports repeat
 }
 
 // GridLine is a line, or the lines of a row with a line break in a cell.
@@ -43,14 +43,14 @@ type GridLine struct {
 }
 
 // OpenGrid reads the start of a file into Ahead.
-func OpenGrid(r io.Reader, wanted Wanted) (*Grid, error) {
+func OpenGrid(r io.Reader, mayBe, isSure func(cell string) bool) (*Grid, error) {
 	text, err := Text(r)
 	if err != nil {
 		return nil, err
 	}
 
 	// Exports that somebody has joined can have line ends of several kinds.
-	g := &Grid{wanted: wanted}
+	g := &Grid{mayBe: mayBe, isSure: isSure, top: map[string]bool{}}
 	g.records.Lines = &Lines{Text: bufio.NewReaderSize(textfile.WithLF(text), maxGridLine)}
 	return g, g.ReadAhead(SampleLines, maxGridLine)
 }
@@ -72,17 +72,60 @@ func (g *Grid) ReadAhead(maxLines, maxBytes int) error {
 	return nil
 }
 
-// AboveRows returns the number of lines at the start of Ahead that could not be rows, and so may be a title or the
-// header. hasRow reports whether a row follows them. No line with data is among them. It needs no v.Meanings.
-func (g *Grid) AboveRows(v Vocabulary) (count int, hasRow bool) {
+// SkipHeader removes the title and the header from Ahead, and returns their lines. No line with data is among them.
+// main is the index of the column with the values. Unless v knows the name of that column, nothing but the first line
+// that could be a row shows where the header ends. SkipHeader then returns that line as bound.
+func (g *Grid) SkipHeader(v Vocabulary, s Shape, main int) (top []GridLine, bound GridLine) {
 	var lines []*Header
 	for _, line := range g.Ahead[:min(len(g.Ahead), HeaderRows)] {
 		isBelowData := len(lines) > 0 && lines[len(lines)-1].isData // v.IsData may take a request
 		lines = append(lines, &Header{Text: []byte(line.Text), isData: isBelowData || v.IsData([]byte(line.Text))})
 	}
+	above, first := v.aboveRows(lines, true)
+	top = g.Ahead[:len(above)]
 
-	top, first := v.aboveRows(lines, true)
-	return len(top), first != nil
+	named := slices.IndexFunc(top, func(l GridLine) bool {
+		name, _ := s.Cell(l, main)
+		return v.Meanings([]string{name})[0] != 0
+	})
+	switch {
+	case named >= 0:
+		top = top[:named+1]
+	case first == nil: // the words are rather values of another kind
+		top = top[:min(len(top), 1)]
+	default:
+		bound = g.Ahead[len(top)]
+	}
+
+	// Cells that do not fit the columns are a title only above a header. Otherwise they are a row whose value has moved.
+	g.shape, g.header = s, FirstHeader{Vocabulary: v, Main: main}
+	count := 0
+	for i, line := range top {
+		if _, fits := s.Cell(line, main); fits || !s.HasSeveralValues(line) {
+			count = i + 1
+		}
+		if len(g.header.Names) < 2 || count == i+1 {
+			g.header.Names = s.namesIn(line)
+		}
+	}
+
+	top, g.Ahead = top[:count], g.Ahead[count:]
+	for _, line := range top {
+		g.top[line.Text] = true
+	}
+	return top, bound
+}
+
+// IsHeader reports whether a later line repeats the title or the header. A line with data must repeat them exactly.
+// IsHeader fails for a header with other columns.
+func (g *Grid) IsHeader(line GridLine, hasData bool) (bool, error) {
+	if g.top[line.Text] || hasData {
+		return g.top[line.Text], nil
+	}
+
+	isSame, err := g.header.IsRepeatedBy(line.Number, []byte(line.Text), g.shape.namesIn(line))
+	_, fits := g.shape.Cell(line, g.header.Main)
+	return isSame && fits, err // a misfit may be a row
 }
 
 // Next returns the next line, or io.EOF.
@@ -114,7 +157,7 @@ func (g *Grid) scan() (GridLine, error) {
 		case value == "" && line.Text != "":
 			g.Empty++
 		case value == "":
-		case !isFrame(value) || g.wanted.MayBe(value): // a value may consist of hyphens, like a rule
+		case !isFrame(value) || g.mayBe(value): // a value may consist of hyphens, like a rule
 			return line, nil
 		case len(g.Ahead) > 0 && !strings.ContainsFunc(value, unicode.IsLetter):
 			g.Ahead[len(g.Ahead)-1].isUnderlined = true
@@ -171,7 +214,7 @@ func (g *Grid) continuesColumn(above, below []string) bool {
 	}
 	for i, cell := range below {
 		upper := unwrap(above[i])
-		if g.wanted.IsSure(unwrap(cell)) && (g.wanted.IsSure(upper) || upper == "NULL" || upper == `\N`) {
+		if g.isSure(unwrap(cell)) && (g.isSure(upper) || upper == "NULL" || upper == `\N`) {
 			return true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // gridSeparators are Separators in another order, and the one of tables that are drawn with box characters.
 const gridSeparators = "\t|;,│"
 
-// Shape is how the lines of a table without known names are split.
+// Shape is how the lines of a table without known names are split. The zero value is a list with one value per line.
 type Shape struct {
 	Separator rune
 	Rows      [][]string // of the lines that have shown the shape, those that are as wide as most
@@ -75,6 +75,31 @@ func (s Shape) hasContent(column int) bool {
 	return slices.ContainsFunc(s.Rows, func(row []string) bool { return row[column] != "" })
 }
 
+// Cell returns a cell of a line. If the line does not fit the columns, it returns the whole line.
+func (s Shape) Cell(l GridLine, column int) (text string, fits bool) {
+	if s.Separator == 0 {
+		return l.Value(), true
+	}
+	if cells := l.Cells(s.Separator); len(cells) == s.Width() {
+		return cells[column], true
+	}
+	return strings.TrimFunc(l.Text, isBlank), false
+}
+
+// HasSeveralValues reports whether more than one cell of a line is filled.
+func (s Shape) HasSeveralValues(l GridLine) bool {
+	return len(slices.DeleteFunc(l.Cells(s.Separator), func(cell string) bool { return cell == "" })) > 1
+}
+
+// namesIn returns the cells of a line that may be a header, which may be padded or have another separator.
+func (s Shape) namesIn(l GridLine) []string {
+	l.Text = strings.TrimRight(l.Text, Filler)
+	if cells := l.Cells(s.Separator); len(cells) > 1 {
+		return cells
+	}
+	return LooseCells([]byte(l.Text))
+}
+
 // Value returns a line as a single value, without the empty cells around it.
 func (l GridLine) Value() string {
 	if l.Text != "" && isAlphanumeric(l.Text[0]) && isAlphanumeric(l.Text[len(l.Text)-1]) { // as in most lines of a list
@@ -99,14 +124,14 @@ func (l GridLine) Cells(separator rune) (cells []string) {
 	return append(cells, unwrap(l.Text[start:]))
 }
 
-// IsBlank reports whether c is a space or an invisible character, such as a byte-order mark and the end-of-file mark
+// isBlank reports whether c is a space or an invisible character, such as a byte-order mark and the end-of-file mark
 // of DOS.
-func IsBlank(c rune) bool {
+func isBlank(c rune) bool {
 	return unicode.IsSpace(c) || c == '\x1a' || c > unicode.MaxASCII && unicode.Is(unicode.Cf, c)
 }
 
 // isWrapping reports whether c can be around a value.
-func isWrapping(c rune) bool { return IsBlank(c) || strings.ContainsRune(`"'“”„‘’`, c) }
+func isWrapping(c rune) bool { return isBlank(c) || strings.ContainsRune(`"'“”„‘’`, c) }
 
 // unwrap returns the value of a cell, without blanks and quotes. Spreadsheets keep the zeros of
 // '0123 and ="0123".

@@ -72,6 +72,9 @@ func (t *Table) Next(cellsOf func(record []byte) ([]string, error)) (Record, err
 		if r.Fault == nil && r.Cells == nil {
 			continue
 		}
+		if t.IsData(r.Text) {
+			return r, nil
+		}
 		if isHeader, err := t.IsRepeatedBy(r.Line, r.Text, r.Cells); !isHeader {
 			return r, err
 		}

@@ -17,7 +17,7 @@ const (
 // detector finds the column with the keys. It sees every row, because the keys may start after
 // any number of older rows without one.
 type detector struct {
-	table   table
+	table   layout
 	form    Form
 	seed    maphash.Seed
 	columns []evidence
@@ -41,7 +41,7 @@ type evidence struct {
 
 type value struct{ isSimilar, isLoneKey bool }
 
-func newDetector(t table, form Form) *detector {
+func newDetector(t layout, form Form) *detector {
 	d := &detector{table: t, form: form, seed: maphash.MakeSeed()}
 	for range t.Width() {
 		d.columns = append(d.columns, evidence{seen: map[uint64]value{}})
@@ -112,28 +112,21 @@ func (d *detector) column() (int, error) {
 		}
 	}
 
-	switch {
-	case len(candidates) > 1:
+	if len(candidates) > 1 {
 		return 0, fmt.Errorf("the columns %s could all have keys: name one with --column, or write one key per line",
 			d.table.names(candidates))
-	case len(candidates) == 1 && d.damageOf(candidates[0]) != unknown:
-		e := d.columns[candidates[0]]
-		return 0, fmt.Errorf("none of the columns has intact keys: column %s has values like %q: %s; or name another column with --column",
-			d.table.names(candidates), e.damaged, d.form.advice(d.damageOf(candidates[0])))
-	case len(candidates) == 0 || !d.columns[candidates[0]].isConvincing():
-		return 0, fmt.Errorf("none of the columns %s clearly has distinct keys of this key space: "+
-			"check --keyspace, or name the column with --column", d.table.names(d.table.Columns()))
 	}
-	return candidates[0], nil
-}
-
-// damageOf returns what has happened to the keys of a column that has no intact one.
-func (d *detector) damageOf(column int) cause {
-	e := d.columns[column]
-	if e.hasKey || e.damaged == "" {
-		return unknown
+	if len(candidates) == 1 {
+		switch e := d.columns[candidates[0]]; {
+		case e.isConvincing():
+			return candidates[0], nil
+		case !e.hasKey && e.damaged != "" && d.form.diagnose(e.damaged) != unknown:
+			return 0, fmt.Errorf("none of the columns has intact keys: column %s has values like %q: %s; or name another column with --column",
+				d.table.names(candidates), e.damaged, d.form.advice(d.form.diagnose(e.damaged)))
+		}
 	}
-	return d.form.diagnose(e.damaged)
+	return 0, fmt.Errorf("none of the columns %s clearly has distinct keys of this key space: "+
+		"check --keyspace, or name the column with --column", d.table.names(d.table.Columns()))
 }
 
 func (e evidence) isMostlySimilar() bool { return 2*e.similar > len(e.seen) }

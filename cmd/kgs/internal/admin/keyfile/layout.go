@@ -6,51 +6,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/internal/rowfile"
 )
 
 // layout says where in a line the key is. The zero value is a list with one value per line.
 type layout struct {
-	separator rune
-	width     int    // the number of cells in a row
-	column    int    // index into the cells
-	name      string // of the column, for people
+	rowfile.Shape
+	column int    // index into the cells
+	name   string // of the column, for people
 }
 
-func (l layout) isTable() bool { return l.separator != 0 }
-
-// keyOf returns the text that should be a key. If the line has none, it returns the line and a
-// fault.
-func (l layout) keyOf(row rowfile.GridLine) (key, fault string) {
-	if !l.isTable() {
-		return row.Value(), ""
-	}
-
-	// psql and sqlite3 do not quote a separator in a cell. It moves the key to another column.
-	cells := row.Cells(l.separator)
-	if len(cells) != l.width {
-		fault = fmt.Sprintf("it has %s, other rows have %d", display.Plural(len(cells)-1, "separator"), l.width-1)
-		return strings.TrimFunc(row.Text, rowfile.IsBlank), fault
-	}
-	return cells[l.column], ""
-}
-
-// namesIn returns the cells of a line that may be a header, which may be padded or have another separator.
-func (l layout) namesIn(row rowfile.GridLine) []string {
-	row.Text = strings.TrimRight(row.Text, rowfile.Filler)
-	if cells := row.Cells(l.separator); len(cells) > 1 {
-		return cells
-	}
-	return rowfile.LooseCells([]byte(row.Text))
-}
-
-func (l layout) hasSeveralValues(row rowfile.GridLine) bool {
-	return len(slices.DeleteFunc(row.Cells(l.separator), func(cell string) bool { return cell == "" })) > 1
-}
-
-// table is the start of a file with several columns.
-type table struct{ rowfile.Shape }
+func (t layout) isTable() bool { return t.Separator != 0 }
 
 // maxColumns is more than a table of any database has.
 const maxColumns = 5000
@@ -58,7 +24,7 @@ const maxColumns = 5000
 // findLayout decides where the keys are.
 func (r *Reader) findLayout() (layout, error) {
 	shape, isTable := rowfile.FindShape(r.rows.Ahead)
-	t := table{shape}
+	t := layout{Shape: shape}
 	namesList := slices.ContainsFunc(r.rows.Ahead[:min(len(r.rows.Ahead), rowfile.HeaderRows)], func(l rowfile.GridLine) bool {
 		return r.isChoice(l.Value())
 	})
@@ -80,7 +46,7 @@ func (r *Reader) findLayout() (layout, error) {
 	if err := r.rows.ReadAhead(aheadLines, aheadBytes); err != nil {
 		return layout{}, err
 	}
-	if !slices.ContainsFunc(r.rows.Ahead, t.layoutOf(0).hasSeveralValues) {
+	if !slices.ContainsFunc(r.rows.Ahead, t.HasSeveralValues) {
 		return layout{}, nil
 	}
 
@@ -89,7 +55,7 @@ func (r *Reader) findLayout() (layout, error) {
 		r.detector.add(l)
 	}
 	column, err := r.detector.column()
-	return t.layoutOf(column), err
+	return t.at(column), err
 }
 
 // areGroupedNumbers reports whether most lines are numbers such as 100,001. Their commas do not
@@ -105,7 +71,7 @@ func areGroupedNumbers(sample []rowfile.GridLine) bool {
 }
 
 // choose returns the layout for a column's name or number.
-func (t table) choose(choice string) (layout, error) {
+func (t layout) choose(choice string) (layout, error) {
 	var matches []int
 	for _, row := range t.Rows[:min(len(t.Rows), rowfile.HeaderRows)] { // a spreadsheet pads a title to the width of its table
 		for column, cell := range row {
@@ -124,18 +90,18 @@ func (t table) choose(choice string) (layout, error) {
 	if len(matches) != 1 || matches[0] < t.First || matches[0] >= t.Width()-t.First {
 		return layout{}, fmt.Errorf("--column %s: want the name or the number of one of the columns %s", choice, t.names(t.Columns()))
 	}
-	return t.layoutOf(matches[0]), nil
+	return t.at(matches[0]), nil
 }
 
-func (t table) layoutOf(column int) layout {
-	return layout{separator: t.Separator, width: t.Width(), column: column, name: t.names([]int{column})}
+func (t layout) at(column int) layout {
+	return layout{Shape: t.Shape, column: column, name: t.names([]int{column})}
 }
 
 // maxNames limits the columns that a message names.
 const maxNames = 8
 
 // names describes columns by their numbers and their first cells.
-func (t table) names(columns []int) string {
+func (t layout) names(columns []int) string {
 	var names []string
 	for _, column := range columns[:min(len(columns), maxNames)] {
 		name := strconv.Itoa(column + 1 - t.First)

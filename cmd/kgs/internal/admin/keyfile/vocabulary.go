@@ -50,7 +50,7 @@ func (r *Reader) vocabulary(isRefused func(text string) bool) rowfile.Vocabulary
 // nameOf returns the text of a line that may be a header: that in the column of the keys, or else its label.
 func (r *Reader) nameOf(l rowfile.GridLine) string {
 	text, _ := r.keyOf(l)
-	if label := l.Cells(r.layout.separator)[0]; strings.HasSuffix(label, ":") && !r.form.resembles(text) && !r.form.mayBeDamagedKey(text) {
+	if label := l.Cells(r.layout.Separator)[0]; strings.HasSuffix(label, ":") && !r.form.resembles(text) && !r.form.mayBeDamagedKey(text) {
 		return label
 	}
 	return cmp.Or(text, l.Value()) // a spreadsheet pads a title to the width of its table
