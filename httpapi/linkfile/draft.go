@@ -55,11 +55,11 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	}
 
 	for _, note := range d.notes {
-		m.countMessage(row.Line, note)
+		m.count(row.Line, note.Cause, note.Advice...)
 	}
 
 	if d.link.Alias == "" {
-		row.basis, row.Rest = new(d.basis), d.rest()
+		row.basis, row.rest = new(d.basis), d.rest()
 	}
 	row.Link, row.further = d.link, d.codes.further
 	row.FaultIfNew = cmp.Or(d.past.faultIfNew, d.past.lost)
@@ -73,8 +73,8 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	}
 }
 
-// rest returns Row.Rest. It leaves out a password, of which no fast hash may be stored, and
-// what changes from one export of a link to the next.
+// rest returns the cells that tell rows with the same basis apart, such as the name of a guest, as sorted NAME=VALUE.
+// It leaves out a password, of which no fast hash may be stored, and what changes from one export of a link to the next.
 func (d *draft) rest() (cells []string) {
 	for i, cell := range d.cells {
 		switch field := d.c.fields[i]; {
@@ -100,7 +100,7 @@ func (d *draft) rest() (cells []string) {
 }
 
 var (
-	// basisFields have their values in Row.Basis, however their cells spell them.
+	// basisFields have their values in draft.basis, however their cells spell them.
 	basisFields    = []string{fieldTitle, fieldTags, fieldRedirect, fieldExpires, fieldStarts, fieldLimit, fieldForward}
 	volatileFields = []string{fieldVisits, fieldTotal, fieldUpdated}
 )
@@ -218,7 +218,7 @@ func (d *draft) isFailed(field, cell string) bool {
 // to a JSON string or in a workbook. A key such as 2.0 is rather a version, unless its column begins with such a number.
 func (d *draft) isReformatted(at int, field, cell string) bool {
 	c := d.c
-	isText := c.verbatim || c.typed && !c.about[at].isFraction || d.m.isSheet
+	isText := c.verbatim || c.typed && !c.about[at].isFraction || d.m.sheet != nil
 	if !rowfile.IsDecimal(cell) && !rowfile.IsGrouped(cell) || isText || c.about[at].chosen || !d.m.takes(c, field) {
 		return false
 	}

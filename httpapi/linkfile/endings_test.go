@@ -78,7 +78,7 @@ func TestTheBasisHasTheURLOfAnyColumn(t *testing.T) {
 			_, rows, err := readRows(strings.NewReader(file), o)
 			check.NoError(t, err)
 			check.NoError(t, rows[0].Fault)
-			check.Equal(t, rows[0].Basis().URL, "https://a.test/x")
+			check.Equal(t, rows[0].basis.URL, "https://a.test/x")
 		})
 	}
 }

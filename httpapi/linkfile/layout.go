@@ -16,7 +16,7 @@ import (
 func (m *mapping) openText(l *rowfile.Lines, start []byte) (source, error) {
 	p := rowfile.NewPreview(start, l.Number+1)
 	if m.Format == "urls" && !bytes.Equal(p.Lines[0], bytes.TrimSpace(urlList{}.Header())) {
-		return urlList{m: m, lines: l, exact: true}, m.checkNames()
+		return urlList{m: m, lines: l}, m.checkNames()
 	}
 
 	t, err := m.findTable(p)

@@ -70,7 +70,7 @@ type Options struct {
 
 	// A workbook is refused with a *ChoiceError if it needs one of these options.
 	Sheet      string // the name of the sheet to read, if several have links
-	AnySheet   bool   // read one of them, preferably the selected one
+	AnySheet   bool   // read one of them, preferably a visible one
 	HiddenRows *bool  // whether to read the rows that are hidden or filtered out
 
 	Workbook xlsx.Limits
@@ -88,9 +88,6 @@ type Row struct {
 	Source []byte // the row as in the file, in UTF-8, without its line ending
 	// FaultIfNew is why the row must not create a link, although it may change one that exists.
 	FaultIfNew error
-	// Rest has the cells that tell rows with the same Basis apart, such as the name of a guest,
-	// as sorted NAME=VALUE. A row with an alias needs none.
-	Rest []string
 	// Untold names the fields of a link about which the file says nothing, as the API spells them.
 	// It is only set with Options.Restore.
 	Untold []string
@@ -101,18 +98,9 @@ type Row struct {
 	Version *int
 
 	basis   *client.NewLink // see draft.basis; nil: the same as Link
+	rest    []string        // see draft.rest
 	targets targets         // see RulesOver
 	further []place         // the short URLs of the row besides that of Link
-}
-
-// Basis returns the link from which the row's idempotency key is derived, together with Rest.
-func (r Row) Basis() client.NewLink {
-	link := *cmp.Or(r.basis, &r.Link)
-	link.Domain = r.Link.Domain
-	link.Alias = r.Link.Alias
-	link.Password = r.Link.Password
-	link.History = client.LinkHistory{}
-	return link
 }
 
 // File is a file of links.
@@ -121,7 +109,6 @@ type File struct {
 	m      *mapping
 	rows   int
 	links  int          // rows without a fault
-	sheet  *sheetText   // nil unless the file is a workbook
 	hidden map[int]bool // the lines that must not be read unless Options.HiddenRows says so
 
 	row        Row // the last one that was read
@@ -197,7 +184,7 @@ func (f *File) read() error {
 		f.convert(r, row)
 	}
 
-	f.sheet.check(f.m, row)
+	f.m.sheet.check(f.m, row)
 	return r.err
 }
 
@@ -212,9 +199,6 @@ func (f *File) Notes() []string {
 	}
 	return texts
 }
-
-// NotesWithKinds is Notes for a front end that has to tell the messages apart.
-func (f *File) NotesWithKinds() []Note { return f.m.takeNotes(f.rows > 0) }
 
 // DropsCodes reports whether a row so far has lost its short code: for lack of
 // Options.KeepCodes, or because no column is known to have it.

@@ -12,12 +12,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// urlList reads a list of URLs, one per line. It writes rejected rows as CSV.
+// urlList reads a list of URLs, one per line. It writes rejected rows as CSV. With the format "urls", it uses each
+// line unchanged.
 type urlList struct {
 	m     *mapping
 	lines *rowfile.Lines
-	exact bool // use each line unchanged
-	cells bool // the lines are the cells of a workbook
 }
 
 func (m *mapping) openList(l *rowfile.Lines, p *rowfile.Preview) (source, error) {
@@ -42,7 +41,7 @@ func (m *mapping) openList(l *rowfile.Lines, p *rowfile.Preview) (source, error)
 
 func (u urlList) next() record {
 	r := nextLine(u.lines)
-	if r.err == nil && !u.exact && !hasURL(r.source) { // a table may have been appended
+	if r.err == nil && u.m.Format != "urls" && !hasURL(r.source) { // a table may have been appended
 		noHeader := rowfile.FirstHeader{Vocabulary: u.m.vocabulary(), Main: math.MaxInt}
 		_, r.err = noHeader.IsRepeatedBy(r.line, r.source, nil)
 	}
@@ -51,7 +50,7 @@ func (u urlList) next() record {
 
 func (u urlList) convert(_ record, row *Row) {
 	row.Link.URL = string(row.Source)
-	if u.exact {
+	if u.m.Format == "urls" {
 		return
 	}
 
@@ -60,13 +59,13 @@ func (u urlList) convert(_ record, row *Row) {
 
 	// Quotes around the whole line say where the URL ends, as in a table.
 	note := ""
-	if cell := string(rowfile.Unquoted([]byte(line))); u.cells || cell != line {
+	if cell := string(rowfile.Unquoted([]byte(line))); u.m.sheet != nil || cell != line {
 		row.Link.URL, note, row.Fault = cellURL(strings.Trim(cell, spaces))
 	}
 	if strings.Contains(row.Link.URL, `"`) && quotedCells().MatchString(line) {
 		row.Fault = errNoHeader
 	}
-	if note == "" && !u.cells && row.Link.URL != line {
+	if note == "" && u.m.sheet == nil && row.Link.URL != line {
 		note = noteTrimmed
 	}
 

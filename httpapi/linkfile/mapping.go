@@ -25,7 +25,7 @@ type mapping struct {
 	anyCode     bool             // the same, but a column that may have statuses counts only with a code
 	guessed     bool             // see File.IsGuessed
 	isRejects   bool             // the file has rejected rows
-	isSheet     bool             // the file is a workbook
+	sheet       *sheetText       // nil unless the file is a workbook
 	lostCodes   bool             // see File.DropsCodes
 	firstHost   string           // of the short URLs
 	hosts       []string         // see dropHost

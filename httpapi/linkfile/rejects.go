@@ -52,41 +52,27 @@ func (r *Rejects) Extension() string {
 //
 // The parameter "marked" says that the cells may have been escaped already. A cell that starts with an apostrophe then
 // gets no second one.
+//
+// inertRow also quotes the cells that a spreadsheet would split, see textfile.CSVLine. It does not between tabs, where
+// quotes may have no meaning, nor in a row of one cell, whose fault may be its separator.
 func inertRow(record []byte, comma byte, marked bool) []byte {
+	mayQuote := comma != '\t' && rowfile.FieldEnd(record, comma) < len(record)
+
 	var row []byte
 	for len(record) > 0 {
-		cell := record[:rowfile.FieldEnd(record, comma)]
-		record = record[len(cell):]
-		if cell[0] == '"' {
-			row, cell = append(row, '"'), cell[1:]
+		field := record[:rowfile.FieldEnd(record, comma)]
+		record = record[len(field):]
+		if cell := bytes.TrimSuffix(field, []byte{comma}); mayQuote && bytes.ContainsAny(cell, ",;\t") && !bytes.ContainsAny(cell, "\"\r") {
+			field = fmt.Appendf(nil, `"%s"%s`, cell, field[len(cell):])
 		}
-		if textfile.IsFormula(cell) && !(marked && cell[0] == '\'') {
+
+		if field[0] == '"' {
+			row, field = append(row, '"'), field[1:]
+		}
+		if textfile.IsFormula(field) && !(marked && field[0] == '\'') {
 			row = append(row, '\'')
 		}
-		row = append(row, cell...)
-	}
-
-	return row
-}
-
-// quoteSeparators quotes the cells of a rejected row that a spreadsheet would split, see
-// textfile.CSVLine. It leaves a row of one cell alone, whose fault may be its separator.
-func quoteSeparators(record []byte, comma byte) []byte {
-	if rowfile.FieldEnd(record, comma) == len(record) {
-		return record
-	}
-
-	var row []byte
-	for len(record) > 0 {
-		end := rowfile.FieldEnd(record, comma)
-		cell := bytes.TrimSuffix(record[:end], []byte{comma})
-
-		if bytes.ContainsAny(cell, ",;\t") && !bytes.ContainsAny(cell, "\"\r") {
-			row = fmt.Appendf(row, `"%s"%s`, cell, record[len(cell):end])
-		} else {
-			row = append(row, record[:end]...)
-		}
-		record = record[end:]
+		row = append(row, field...)
 	}
 	return row
 }

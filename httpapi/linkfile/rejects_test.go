@@ -12,6 +12,6 @@ func TestRejectedRowsSurviveASpreadsheet(t *testing.T) {
 		`"a;b",c,`:  `"a;b",c,`,
 		`a;b`:       `a;b`,
 	} {
-		check.Equal(t, string(quoteSeparators([]byte(record), ',')), want)
+		check.Equal(t, string(inertRow([]byte(record), ',', false)), want)
 	}
 }

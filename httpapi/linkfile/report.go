@@ -131,14 +131,12 @@ func (r *report) noteMessage(m Message) {
 	}
 }
 
-// count adds a row to those about which a note says text.
-func (r *report) count(line int, text string) { r.countMessage(line, Message{Cause: text}) }
-
-func (r *report) countMessage(line int, m Message) {
-	if at := slices.IndexFunc(r.counts, func(c count) bool { return c.Cause == m.Cause }); at >= 0 {
+// count adds a row to those about which a note says something.
+func (r *report) count(line int, cause string, advice ...Advice) {
+	if at := slices.IndexFunc(r.counts, func(c count) bool { return c.Cause == cause }); at >= 0 {
 		r.counts[at].rows++
 	} else if len(r.counts) < maxCounts {
-		r.counts = append(r.counts, count{m, 1, line})
+		r.counts = append(r.counts, count{Message{cause, advice}, 1, line})
 	}
 }
 
@@ -157,12 +155,13 @@ var noteKinds = map[string]string{
 
 const otherNote = "other"
 
-// takeNotes returns the notes since its last call. It lists ignored columns only once there are
-// rows, whose values decide that.
-func (m *mapping) takeNotes(hasRows bool) []Note {
+// NotesWithKinds is Notes for a front end that has to tell the messages apart. It lists ignored columns only once there
+// are rows, whose values decide that.
+func (f *File) NotesWithKinds() []Note {
+	m := f.m
 	var ignored []string
 	for _, t := range m.tallies {
-		if hasRows && t.Use == Ignored && !t.listed {
+		if f.rows > 0 && t.Use == Ignored && !t.listed {
 			ignored, t.listed = append(ignored, t.Name), true
 		}
 	}

@@ -27,8 +27,8 @@ func TestRowKeys(t *testing.T) {
 			}
 		}
 	}
-	if keys.more == nil || keys.seen.count != RowsInMemory {
-		t.Errorf("%d rows in memory", keys.seen.count)
+	if keys.more == nil || len(keys.seen) != RowsInMemory {
+		t.Errorf("%d rows in memory", len(keys.seen))
 	}
 }
 
@@ -47,7 +47,7 @@ func keyOfRow(t *testing.T, file string, o Options) string {
 	_, rows, err := readRows(strings.NewReader(file), o)
 	check.NoError(t, err)
 	check.NoError(t, rows[0].Fault)
-	return check.Must(NewRowKeys("").Of(rows[0].Basis(), rows[0].Rest))
+	return check.Must(NewRowKeys("").Of(rows[0]))
 }
 
 func TestTheKeyOfARowIgnoresHowItWasSaved(t *testing.T) {

@@ -64,11 +64,8 @@ func (d *draft) setCode(field, cell string) {
 	case isTyped && d.m.takes(c, field): // among many codes, one may well be nan
 		d.addNote(fmt.Sprintf("the key is %q, although that may stand for an empty cell", cell))
 	}
-	d.codes.set(d, field, cell)
-}
 
-func (s *codes) set(d *draft, field, cell string) {
-	switch field {
+	switch s := &d.codes; field {
 	case fieldKey:
 		s.key = cell
 	case fieldAlias:

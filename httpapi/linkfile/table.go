@@ -143,11 +143,7 @@ func (t *layout) Header() []byte {
 
 // Reject puts the reason into the first column, which exists in rows of any length.
 func (t *layout) Reject(row Row, reason string) []byte {
-	record := inertRow(row.Source, t.Comma, t.product.inert || t.rejected)
-	if t.Comma != '\t' { // between tabs, quotes may have no meaning
-		record = quoteSeparators(record, t.Comma)
-	}
-	return t.prefixed(textfile.Inert(reason), record)
+	return t.prefixed(textfile.Inert(reason), inertRow(row.Source, t.Comma, t.product.inert || t.rejected))
 }
 
 func (t *layout) prefixed(cell string, rest []byte) []byte {

@@ -25,13 +25,13 @@ func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 	}
 	f, err := t.open(o)
 	if err != nil {
-		return nil, fmt.Errorf("sheet %q: %w", t.Sheet.Name, err)
+		return nil, fmt.Errorf("sheet %q: %w", t.Name, err)
 	}
 	if o.HiddenRows == nil || !*o.HiddenRows {
 		f.hidden = t.hidden
 	}
 
-	choice := fmt.Sprintf("the links are those of the sheet %q", t.Sheet.Name)
+	choice := fmt.Sprintf("the links are those of the sheet %q", t.Name)
 	if others := slices.DeleteFunc(sheets, func(s *xlsx.Sheet) bool { return s == t.Sheet }); len(others) > 0 {
 		choice += "; other sheets have data and are not imported: " + sheetNames(others)
 	}
@@ -61,7 +61,7 @@ func chooseSheet(sheets []*xlsx.Sheet, o Options) (*sheetTable, error) {
 			continue
 		}
 
-		if withLinks == nil || sheet.Active {
+		if withLinks == nil || chosen.Hidden {
 			chosen = t
 		}
 		withLinks = append(withLinks, sheet)
@@ -96,15 +96,15 @@ func sheetNames(sheets []*xlsx.Sheet) string {
 
 // sheetTable is what a first pass finds out about a sheet.
 type sheetTable struct {
-	rowfile.Extent
+	*xlsx.Sheet
 	urls   int          // the cells with a URL or a hyperlink
 	hidden map[int]bool // by the number of the row
 	err    error        // why the sheet cannot be read
 }
 
 func scanSheet(sheet *xlsx.Sheet) *sheetTable {
-	t := &sheetTable{hidden: map[int]bool{}}
-	t.Extent, t.err = rowfile.Measure(sheet, func(row xlsx.Row) {
+	t := &sheetTable{Sheet: sheet, hidden: map[int]bool{}}
+	t.err = sheet.Scan(func(row xlsx.Row) {
 		if row.Hidden {
 			t.hidden[row.Number] = true
 		}
@@ -141,7 +141,7 @@ func (t *sheetTable) open(o Options) (*File, error) {
 	if t.err != nil {
 		return nil, t.err
 	}
-	if t.Rows == 1 && t.urls == 0 {
+	if t.Height == 1 && t.urls == 0 {
 		return nil, ErrNoLinks
 	}
 
@@ -159,16 +159,7 @@ func (t *sheetTable) open(o Options) (*File, error) {
 	if row, err := probe.Next(); err == nil { // a title or a header may have a hyperlink too
 		text.firstLine = row.Line
 	}
-
-	f, err := t.read(text, o)
-	if err == nil {
-		f.sheet = text
-		if list, isList := f.source.(urlList); isList {
-			list.cells = true
-			f.source = list
-		}
-	}
-	return f, err
+	return t.read(text, o)
 }
 
 func (t *sheetTable) read(text *sheetText, o Options) (*File, error) {
@@ -176,8 +167,8 @@ func (t *sheetTable) read(text *sheetText, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.isSheet = true
-	return m.open(t.CSV(text.textOf))
+	m.sheet = text
+	return m.open(rowfile.CSV(t.Sheet, text.textOf))
 }
 
 // positions returns where the rows of a table have their URL, and for each cell whether the

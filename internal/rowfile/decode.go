@@ -46,7 +46,7 @@ func Gunzip(r io.Reader) (*bufio.Reader, error) {
 
 // Decode returns the text of a file in UTF-8, with lines that end with \n or \r\n. It decompresses gzip, and
 // refuses a binary file with an error that names the file's type. Decode checks the encoding only at the
-// start of the file (see Sample). If invalid text comes later, reading from the result returns the error.
+// start of the file (see SampleLines). If invalid text comes later, reading from the result returns the error.
 func Decode(r io.Reader) (*bufio.Reader, error) {
 	raw, err := Gunzip(r)
 	if err != nil {
@@ -61,7 +61,7 @@ func Decode(r io.Reader) (*bufio.Reader, error) {
 	}
 
 	text := bufio.NewReaderSize(textfile.NewReader(raw), BufferSize)
-	start, err := peekLines(text)
+	start, err := sample(text)
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
@@ -71,14 +71,9 @@ func Decode(r io.Reader) (*bufio.Reader, error) {
 	return text, nil
 }
 
-// Sample returns the start of r, up to SampleLines lines, without consuming it. The result does
+// sample returns the start of r, up to SampleLines lines, without consuming it. The result does
 // not depend on how many bytes each read returns.
-func Sample(r *bufio.Reader) []byte {
-	start, _ := peekLines(r)
-	return start
-}
-
-func peekLines(r *bufio.Reader) ([]byte, error) {
+func sample(r *bufio.Reader) ([]byte, error) {
 	for n, lines := 1, 0; ; n++ {
 		start, err := r.Peek(n)
 		if err == nil && start[n-1] == '\n' {

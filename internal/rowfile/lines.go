@@ -26,17 +26,15 @@ type Lines struct {
 	Number int // of the last line that was read
 }
 
-var errEmpty = errors.New("the file is empty")
-
-// SkipBlank skips the blank lines at the start of a file, and returns a Sample of the text after them.
+// SkipBlank skips the blank lines at the start of a file, and returns a sample of the text after them.
 func (l *Lines) SkipBlank() ([]byte, error) {
 	for {
-		start := Sample(l.Text)
-		if len(start) == 0 {
-			if _, err := l.Text.Peek(1); err != io.EOF {
-				return nil, err
-			}
-			return nil, errEmpty
+		start, err := sample(l.Text)
+		switch {
+		case err != nil && err != io.EOF:
+			return nil, err
+		case len(start) == 0:
+			return nil, errors.New("the file is empty")
 		}
 
 		skip := len(start)
@@ -44,15 +42,15 @@ func (l *Lines) SkipBlank() ([]byte, error) {
 			skip = bytes.LastIndexByte(start[:len(start)-len(text)], '\n') + 1
 		}
 
+		if skip == 0 {
+			return bytes.Clone(start), nil
+		}
 		l.Number += bytes.Count(start[:skip], []byte("\n"))
 		l.Text.Discard(skip)
-		if skip < len(start) {
-			return bytes.Clone(Sample(l.Text)), nil
-		}
 	}
 }
 
-// SkipTo skips the lines before the one with this number. They must be in the Sample.
+// SkipTo skips the lines before the one with this number. They must be in the sample.
 func (l *Lines) SkipTo(number int) {
 	for range number - 1 - l.Number {
 		l.Next()

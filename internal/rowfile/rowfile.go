@@ -90,12 +90,9 @@ type File struct {
 	Names []string
 	// HeaderLine is the line of a table's header, or 0. The lines above it are skipped.
 	HeaderLine int
-
-	next func() (Row, error)
+	// Next returns the next row, or io.EOF after the last one. After any other error, nothing more can be read.
+	Next func() (Row, error)
 }
-
-// Next returns the next row, or io.EOF after the last one. After any other error, nothing more can be read.
-func (f *File) Next() (Row, error) { return f.next() }
 
 // Columns describes the columns that a caller reads. All names are in Normal form.
 type Columns struct {
@@ -139,7 +136,7 @@ func Open(r io.Reader, columns Columns) (*File, error) {
 	case err != nil:
 		return nil, err
 	case IsJSON(start):
-		return &File{next: NewJSON(lines).nextRow}, nil
+		return &File{Next: NewJSON(lines).nextRow}, nil
 	case TextFormat(start) != "":
 		return nil, fmt.Errorf("the file is %s: save it as CSV", TextFormat(start))
 	}
@@ -233,5 +230,5 @@ func tableFile(t *Table, names []string, isWorkbook bool) *File {
 		}
 		return row, err
 	}
-	return &File{Names: names, next: next}
+	return &File{Names: names, Next: next}
 }

@@ -62,11 +62,10 @@ func Text(r io.Reader) (*bufio.Reader, error) {
 		return nil, fmt.Errorf("the workbook has %d sheets with data: save one as CSV", len(sheets))
 	}
 
-	extent, err := Measure(sheets[0], nil)
-	if err != nil {
+	if err := sheets[0].Scan(func(xlsx.Row) {}); err != nil {
 		return nil, err
 	}
-	return extent.CSV(savedText), nil
+	return CSV(sheets[0], savedText), nil
 }
 
 // savedText returns the text of a cell. If that may be wrong, it has the form by which callers know such a
@@ -87,39 +86,14 @@ func savedText(cell xlsx.Cell, _, _ int) string {
 // isRounded reports whether a cell has the form that savedText gives a rounded number.
 func isRounded(cell string) bool { return strings.Index(cell, "E+") == xlsx.ExactDigits+len(".") }
 
-// Extent is the columns of a sheet that have values.
-type Extent struct {
-	Sheet       *xlsx.Sheet
-	Left, Right int // the first column with a value, and the one after the last
-	Rows        int
-}
-
-// Measure reads a whole sheet. It calls visit, unless that is nil, for each row.
-func Measure(sheet *xlsx.Sheet, visit func(xlsx.Row)) (Extent, error) {
-	e := Extent{Sheet: sheet}
-	err := sheet.Scan(func(row xlsx.Row) {
-		left := slices.IndexFunc(row.Cells, func(c xlsx.Cell) bool { return c.Text != "" })
-		e.Rows++
-		if e.Rows == 1 || left < e.Left {
-			e.Left = left
-		}
-
-		e.Right = max(e.Right, len(row.Cells))
-		if visit != nil {
-			visit(row)
-		}
-	})
-	return e, err
-}
-
-// CSV returns the sheet as the text that a spreadsheet would save, so that all rules for tables apply to it.
+// CSV returns a scanned sheet as the text that a spreadsheet would save, so that all rules for tables apply to it.
 // Each row is in the line with its number. textOf returns the text for a cell; its column counts from Left.
-func (e Extent) CSV(textOf func(cell xlsx.Cell, line, column int) string) *bufio.Reader {
-	return bufio.NewReaderSize(&sheetCSV{Extent: e, rows: e.Sheet.Rows(), textOf: textOf}, BufferSize)
+func CSV(sheet *xlsx.Sheet, textOf func(cell xlsx.Cell, line, column int) string) *bufio.Reader {
+	return bufio.NewReaderSize(&sheetCSV{Sheet: sheet, rows: sheet.Rows(), textOf: textOf}, BufferSize)
 }
 
 type sheetCSV struct {
-	Extent
+	*xlsx.Sheet
 	rows   *xlsx.Rows
 	textOf func(cell xlsx.Cell, line, column int) string
 

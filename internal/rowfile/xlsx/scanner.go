@@ -16,7 +16,6 @@ type scanner struct {
 
 	attrs   []xml.Attr
 	depth   int
-	part    partReader
 	input   tokenReader
 	decoder *xml.Decoder
 }
@@ -26,8 +25,7 @@ func (w *Workbook) scan(part string) *scanner {
 	if err != nil {
 		return &scanner{err: damaged(err)}
 	}
-	x := &scanner{part: partReader{Reader: r, stop: w.limits.Stop}}
-	x.input.Reader = bufio.NewReader(&x.part)
+	x := &scanner{input: tokenReader{Reader: bufio.NewReader(r), stop: w.limits.Stop}}
 	x.decoder = xml.NewDecoder(&x.input)
 	return x
 }
@@ -55,10 +53,8 @@ func (x *scanner) next() bool {
 	}
 
 	switch {
-	case x.part.stopped != nil:
-		x.err = x.part.stopped
-	case x.input.read > maxText:
-		x.err = errLongText
+	case x.input.err != nil:
+		x.err = x.input.err
 	case err == io.EOF && x.depth != 0:
 		x.err = damaged(io.ErrUnexpectedEOF)
 	case err != nil && err != io.EOF:
@@ -104,33 +100,25 @@ func (x *scanner) content(buf []byte) []byte {
 
 var errLongText = tooLarge("%d MiB in one row", maxText>>20)
 
-// partReader unpacks a part until stop returns an error.
-type partReader struct {
-	io.Reader
-	stop    func() error
-	stopped error
-}
-
-func (r *partReader) Read(p []byte) (int, error) {
-	if r.stop != nil {
-		r.stopped = r.stop()
-		if r.stopped != nil {
-			return 0, r.stopped
-		}
-	}
-	return r.Reader.Read(p)
-}
-
-// tokenReader fails once a token is too long, because package xml keeps each in memory.
+// tokenReader fails once a token is too long, because package xml keeps each in memory, and once stop does.
 type tokenReader struct {
 	*bufio.Reader
+	stop func() error
 	read int // bytes of the current token
+	err  error
 }
 
 func (r *tokenReader) ReadByte() (byte, error) {
 	r.read++
-	if r.read > maxText {
-		return 0, errLongText
+	switch {
+	case r.read > maxText:
+		r.err = errLongText
+	case r.Buffered() == 0 && r.stop != nil:
+		r.err = r.stop()
+	}
+
+	if r.err != nil {
+		return 0, r.err
 	}
 	return r.Reader.ReadByte()
 }

@@ -12,7 +12,10 @@ import (
 type Sheet struct {
 	Name   string
 	Hidden bool
-	Active bool // it was selected when the workbook was saved
+
+	// Scan sets these.
+	Left, Right int // the first column with a value, and the one after the last
+	Height      int // the number of rows with values
 
 	book          *Workbook
 	part          string
@@ -78,6 +81,13 @@ func (s *Sheet) Scan(visit func(Row)) error {
 		} else if err != nil {
 			return err
 		}
+
+		left := slices.IndexFunc(row.Cells, func(c Cell) bool { return c.Text != "" })
+		if s.Height == 0 || left < s.Left {
+			s.Left = left
+		}
+		s.Right = max(s.Right, len(row.Cells))
+		s.Height++
 		visit(row)
 	}
 

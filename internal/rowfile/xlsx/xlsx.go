@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"strconv"
 	"strings"
 )
 
@@ -127,15 +126,13 @@ func (w *Workbook) load(name string) error {
 		return err
 	}
 
-	tabs, active := 0, 0
+	tabs := 0
 	err = w.read(name, func(x *scanner) error {
 		switch x.start {
 		case "workbookPr": // Excel adds a second one, from another name space
 			w.from1904 = w.from1904 || x.flag("date1904")
 		case "calcPr":
 			w.recalculate = x.flag("fullCalcOnLoad")
-		case "workbookView":
-			active, _ = strconv.Atoi(x.attr("activeTab"))
 		case "sheet":
 			tabs++
 			if tabs > maxSheets {
@@ -145,7 +142,7 @@ func (w *Workbook) load(name string) error {
 			if known && to.kind != "worksheet" {
 				return nil
 			}
-			s := &Sheet{Name: x.attr("name"), Active: tabs-1 == active, book: w, part: partName(name, to.target)}
+			s := &Sheet{Name: x.attr("name"), book: w, part: partName(name, to.target)}
 			s.Hidden = strings.Contains(strings.ToLower(x.attr("state")), "hidden")
 			w.Sheets = append(w.Sheets, s)
 			return errors.Join(w.keep(len(s.Name)+len(s.part)), w.admit(s.part))
