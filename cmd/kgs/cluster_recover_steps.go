@@ -31,7 +31,7 @@ func (r *recovery) warn(s *remote.Session, v survivorView) {
 }
 
 // remainingSteps returns what an admin has to do after the recovery or the repair of this
-// directory. Once the node runs, 'kgs status' lists the same steps, without the first.
+// directory. Once the node runs, 'kgs status' lists the same steps with the same numbers, without the first.
 func (v survivorView) remainingSteps(found cluster.Survivor) (steps []client.Step) {
 	check := client.Step{Text: "Do what the warnings of this command say.", Command: "kgs status --check"}
 	if v.hasDamagedRows() {
@@ -52,12 +52,18 @@ func (v survivorView) remainingSteps(found cluster.Survivor) (steps []client.Ste
 	if v.upgrades {
 		start.Text += " Use this build of kgs on every node from now on, because the recovery has upgraded the cluster."
 	}
-	return append([]client.Step{start}, checklist.Steps(v.checklistFacts(found))...)
+
+	steps, _ = checklist.Steps(v.checklistFacts(found)) // none is done yet
+	return append([]client.Step{start}, steps...)
 }
 
 // checklistFacts describes the cluster that the recovered node is going to start.
 func (v survivorView) checklistFacts(found cluster.Survivor) checklist.Facts {
-	f := checklist.Facts{Webhooks: found.Webhooks}
+	var f checklist.Facts
+	for _, id := range found.Webhooks {
+		f.Webhooks = append(f.Webhooks, checklist.Webhook{ID: id, IsPaused: true})
+	}
+
 	lost := slices.Clone(found.Lost) // also those of earlier recoveries, which may run as another side
 	for _, m := range v.Members {
 		if m.ID == v.Node {

@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -183,8 +182,8 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 
 	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir, "--floor", "auto", "--yes").Want(t, cli.ExitOK)
 	clitest.CheckContains(t, got.Stderr, "warning: with a floor")
-	start, printed, _ := strings.Cut(got.Stdout, "  2. ")
-	clitest.CheckContains(t, start, "1. Start")
+	start, printed, _ := strings.Cut(got.Stdout, "  1. ")
+	clitest.CheckContains(t, start, "0. Start")
 	clitest.CheckContains(t, printed, "Stop your shop", "gifts --accept-lost-redemptions", "kgs webhooks resume "+hook.ID, "kgs keyspace confirm")
 
 	// The status has the same steps. A restart loses none.
@@ -192,12 +191,11 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 	t.Setenv("KGS_ADDR", node.URL)
 	wantRun(t, cli.ExitOK, "keyspace list")
 	_, listed, _ := strings.Cut(kgs.Run(t, "", "status").Want(t, cli.ExitOK).Stdout, "  1. ")
-	numbers := regexp.MustCompile(`(?m)^ +\d+\. `)
-	check.Equal(t, numbers.ReplaceAllString(listed, ""), numbers.ReplaceAllString(printed, ""))
+	check.Equal(t, listed, printed)
 
 	wantRun(t, cli.ExitOK, "webhooks resume "+hook.ID)
 	wantRun(t, cli.ExitOK, "keyspace update gifts --accept-lost-redemptions")
-	wantRun(t, cli.ExitServer, "status --check", "5 steps left", "kgs codes redeem")
+	wantRun(t, cli.ExitServer, "status --check", "5 steps left", "  1. done: Stop your shop", "  6. Before the shop starts", "kgs codes redeem")
 	wantRun(t, cli.ExitOK, "keyspace confirm", "Declared done", "redeem them again", "Take a backup")
 	wantRun(t, cli.ExitOK, "status --check")
 }

@@ -80,6 +80,7 @@ func readConfirmation(ctx context.Context, s *remote.Session) (c confirmation, e
 			step.Command = ""
 			c.Done = append(c.Done, step)
 		default:
+			step.Number = 0 // the confirmation begins a new list
 			c.Left = append(c.Left, step)
 		}
 	}

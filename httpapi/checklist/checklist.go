@@ -1,8 +1,9 @@
 // Package checklist computes what an admin has left to do after a disaster: a recovery or a restore that may have
 // lost writes. The restore, the recovery, 'kgs status' and the web UI all show this list.
 //
-// A step disappears when the cluster's state shows that it is done. Some steps leave no trace in the state. These stay
-// on the list until the admin runs 'kgs keyspace confirm', which is the last step.
+// A step counts as done when the cluster's state shows that. It stays on the list, so that the other steps keep their
+// numbers. Some steps leave no trace in the state. These stay open until the admin runs 'kgs keyspace confirm', which
+// is the last step.
 //
 // After a disaster, kgs no longer knows all keys that it has issued, so small key spaces stop issuing keys: they are
 // suspended. To resume a key space, the admin exports all keys in use from the applications to a file. kgs reads the
@@ -25,6 +26,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -38,10 +40,17 @@ const Confirm = "confirm"
 
 // Facts are what the steps depend on.
 type Facts struct {
-	Disaster  *pb.Disaster // nil once it is confirmed; LostNodes has only those that are not back yet
+	Disaster  *pb.Disaster // nil once it is confirmed
+	Members   []string     // the ids of the nodes that the cluster has now
 	Keyspaces []Keyspace
-	Webhooks  []string // the ids of those that a recovery has paused
-	Join      string   // the cluster address of a member
+	Webhooks  []Webhook // without those that an admin or a receiver has paused
+	Join      string    // the cluster address of a member
+}
+
+// Webhook is the part of Facts about one webhook.
+type Webhook struct {
+	ID       string
+	IsPaused bool // by a recovery
 }
 
 // Keyspace is the part of Facts about one key space.
@@ -59,16 +68,22 @@ type Keyspace struct {
 // so an earlier confirmation does not cover it.
 func (k Keyspace) awaitsOrders() bool { return k.RedemptionsLost || k.RedeemAgain }
 
-// Steps returns the steps that are left, in their order.
-func Steps(f Facts) []client.Step {
-	steps := f.steps()
-
+// Steps returns the steps that are left, and those that are done, each in their order.
+func Steps(f Facts) (left, done []client.Step) {
 	afterConfirm := f.confirmed().steps()
-	for i, step := range steps {
-		isSame := func(s client.Step) bool { return s.Name == step.Name && s.Keyspace == step.Keyspace }
-		steps[i].UntilConfirmed = !slices.ContainsFunc(afterConfirm, isSame)
+
+	for i, s := range f.steps() {
+		s.Number = i + 1
+		if s.isDone {
+			done = append(done, s.summary())
+			continue
+		}
+
+		isStillLeft := func(after step) bool { return after.Name == s.Name && after.Keyspace == s.Keyspace && !after.isDone }
+		s.UntilConfirmed = !slices.ContainsFunc(afterConfirm, isStillLeft)
+		left = append(left, s.Step)
 	}
-	return steps
+	return left, done
 }
 
 // confirmed returns the facts after 'kgs keyspace confirm'.
@@ -81,20 +96,33 @@ func (f Facts) confirmed() Facts {
 	return f
 }
 
-type list []client.Step
+type step struct {
+	client.Step
+	isDone bool
+}
 
+// summary returns the step with only its first sentence, and without its command.
+func (s step) summary() client.Step {
+	if first, _, hasMore := strings.Cut(s.Text, ". "); hasMore {
+		s.Text = first + "."
+	}
+	s.Command = ""
+	return s.Step
+}
+
+type list []step
+
+// add adds a step of which the state does not show whether it is done.
 func (l *list) add(name, keyspace, text, command string) {
-	*l = append(*l, client.Step{Name: name, Text: text, Command: command, Keyspace: keyspace})
+	l.addChecked(false, name, keyspace, text, command)
+}
+
+func (l *list) addChecked(isDone bool, name, keyspace, text, command string) {
+	*l = append(*l, step{client.Step{Name: name, Text: text, Command: command, Keyspace: keyspace}, isDone})
 }
 
 func (f Facts) steps() (l list) {
-	if lost := f.Disaster.GetLostNodes(); len(lost) > 0 {
-		l.add("rejoin", "", "On "+english.WordSeries(lost, "and")+", if the data is still there, run this before the node starts. "+
-			"It sets aside any newer changes.", "kgs cluster rejoin --data-dir DIR")
-		l.add("start_nodes", "", fmt.Sprintf("Start each such node, with an empty directory if its data is lost. "+
-			"Unless its --initial-cluster lists %s, it needs --join %[1]s.", f.Join), "")
-	}
-
+	l.addNodes(f)
 	l.addKeys(f)
 	l.addVouchers(f)
 	if f.Disaster != nil {
@@ -106,31 +134,64 @@ func (f Facts) steps() (l list) {
 	return l
 }
 
-// suspended returns the key spaces to resume, those with the shortest keys first. A retired one counts until the
-// confirmation, because the lost writes may have used it again.
-func (f Facts) suspended() (spaces []Keyspace, names []string) {
-	byLength := func(a, b Keyspace) int { return cmp.Or(a.KeyLength-b.KeyLength, cmp.Compare(a.Name, b.Name)) }
-	for _, k := range slices.SortedFunc(slices.Values(f.Keyspaces), byLength) {
-		if k.IsSuspended && (!k.IsRetired || f.Disaster != nil) {
-			spaces, names = append(spaces, k), append(names, k.Name)
-		}
+// addNodes adds the steps that bring back the nodes that a recovery has removed.
+func (l *list) addNodes(f Facts) {
+	lost := f.Disaster.GetLostNodes()
+	if len(lost) == 0 {
+		return
 	}
-	return spaces, names
+
+	missing := slices.DeleteFunc(slices.Clone(lost), func(id string) bool { return slices.Contains(f.Members, id) })
+	areBack := len(missing) == 0
+	if !areBack {
+		lost = missing
+	}
+
+	l.addChecked(areBack, "rejoin", "", "Let "+english.WordSeries(lost, "and")+" rejoin. If the data of such a node is still there, "+
+		"run this on its machine before it starts. It sets aside any newer changes.", "kgs cluster rejoin --data-dir DIR")
+	l.addChecked(areBack, "start_nodes", "", fmt.Sprintf("Start each such node, with an empty directory if its data is lost. "+
+		"Unless its --initial-cluster lists %s, it needs --join %[1]s.", f.Join), "")
+}
+
+// toResume returns the key spaces that are or were suspended, those with the shortest keys first. A disaster suspends
+// every small one. A retired one counts until the confirmation, because the lost writes may have used it again.
+func (f Facts) toResume() []Keyspace {
+	spaces := slices.DeleteFunc(slices.Clone(f.Keyspaces), func(k Keyspace) bool {
+		if f.Disaster != nil {
+			return !k.IsSuspended && !k.IsSmall
+		}
+		return !k.IsSuspended || k.IsRetired
+	})
+
+	slices.SortFunc(spaces, func(a, b Keyspace) int { return cmp.Or(a.KeyLength-b.KeyLength, cmp.Compare(a.Name, b.Name)) })
+	return spaces
+}
+
+// mayLackRedemptions reports whether a key space has steps for its vouchers.
+func (f Facts) mayLackRedemptions(k Keyspace) bool {
+	return k.awaitsOrders() || k.HasCodes && f.Disaster != nil
 }
 
 // addKeys adds the steps that repeat the lost writes, and resume the suspended key spaces.
 func (l *list) addKeys(f Facts) {
-	suspended, names := f.suspended()
-	if len(suspended) > 0 {
-		l.add("stop_programs", "", "Stop every program that takes or holds keys of "+english.WordSeries(names, "and")+", pools included.", "")
+	spaces := f.toResume()
+	if len(spaces) > 0 {
+		var names []string
+		for _, k := range spaces {
+			names = append(names, k.Name)
+		}
+
+		areResumed := !slices.ContainsFunc(spaces, func(k Keyspace) bool { return k.IsSuspended })
+		l.addChecked(areResumed, "stop_programs", "", "Stop every program that takes or holds keys of "+english.WordSeries(names, "and")+", pools included.", "")
 	}
-	if slices.ContainsFunc(f.Keyspaces, func(k Keyspace) bool { return k.RedemptionsLost }) {
-		l.add("stop_shop", "", "Stop your shop, and every other program that redeems voucher codes.", "")
+	if slices.ContainsFunc(f.Keyspaces, f.mayLackRedemptions) {
+		areAllowed := !slices.ContainsFunc(f.Keyspaces, func(k Keyspace) bool { return k.RedemptionsLost })
+		l.addChecked(areAllowed, "stop_shop", "", "Stop your shop, and every other program that redeems voucher codes.", "")
 	}
 
 	switch {
 	case f.Disaster == nil: // the confirmation has declared these steps done
-	case len(suspended) > 0, len(f.Keyspaces) > 1:
+	case len(spaces) > 0, len(f.Keyspaces) > 1:
 		l.add("create_keyspaces", "", "If this list lacks a key space, stop its programs, pools included, and create it with its original settings. "+
 			"If kgs refuses it as an overlap, see 'kgs help keyspace confirm'. After a creation, go on with the new steps in 'kgs status'.", "kgs keyspace list --all")
 		l.add("repeat_changes", "", "Before clients take keys, repeat the lost changes, above all exclusions, deletions and revocations. "+
@@ -139,40 +200,43 @@ func (l *list) addKeys(f Facts) {
 		l.add("repeat_changes", "", "Before clients start, repeat lost changes, above all key spaces, exclusions, deletions and revocations.", "")
 	}
 
-	for _, k := range suspended {
-		l.add("export_keys", k.Name, exportText(k), "")
-		l.add("resume_keyspace", k.Name, "Resume "+k.Name+". Without a complete list, retire it instead, and move its users to a new key space "+
+	for _, k := range spaces {
+		text, command := exportStep(k)
+		l.addChecked(!k.IsSuspended, "export_keys", k.Name, text, command)
+		l.addChecked(!k.IsSuspended, "resume_keyspace", k.Name, "Resume "+k.Name+". Without a complete list, retire it instead, and move its users to a new key space "+
 			"of ten billion keys or more, with an unrelated prefix.", shelltext.ResumeCommand(k.Name))
 	}
 }
 
-// exportText says where the keys in use of a suspended key space can be found.
-func exportText(k Keyspace) string {
-	text := "Export all keys of " + k.Name + " that are in use to FILE now, also those that were only printed or sent out."
+// exportStep says where the keys in use of a suspended key space can be found.
+func exportStep(k Keyspace) (text, command string) {
+	text = "Export all keys of " + k.Name + " that are in use to FILE now, also those that were only printed or sent out."
 	switch {
 	case k.HasCodes:
 		text += " Include the files of all batches, and whatever went to a print shop or a mailing."
 	case k.HasLinks:
-		text += " First add any missing domain, and restore your newest exports of links. Then include the first column of 'kgs links export --csv'," +
+		text += " First add any missing domain, and restore your newest exports of links. Then include the first column of this export," +
 			" the key of each link that the restore has refused, and the keys that your programs have stored."
+		command = "kgs links export --csv"
 	}
-	return text
+	return text, command
 }
 
 // addVouchers adds the steps after which spent codes stay spent.
 func (l *list) addVouchers(f Facts) {
 	for _, k := range f.Keyspaces {
+		if !f.mayLackRedemptions(k) {
+			continue
+		}
+
 		flag := "--keyspace " + shelltext.Word(k.Name)
-		if k.RedemptionsLost {
-			l.add("check_batches", k.Name, "Replace the batches of "+k.Name+" that this list lacks, and revoke those that nobody received. "+
-				"Repeat lost refunds, revocations and changes of batches. Undo the redemptions whose success your shop never saw.", "kgs codes takes "+flag)
-			l.add("allow_redemptions", k.Name, "Only now, let "+k.Name+" redeem again. Spent codes may work until the next step is done.",
-				shelltext.KeyspaceCommand("update", k.Name, "--accept-lost-redemptions"))
-		}
-		if k.awaitsOrders() || k.HasCodes && f.Disaster != nil {
-			l.add("redeem_again", k.Name, "Before the shop starts, write CODE,ORDER to FILE for each successful order of "+k.Name+" that was not refunded, "+
-				"and redeem them again. Resume paused batches for this step.", "kgs codes redeem --from-file FILE "+flag)
-		}
+		isAllowed := !k.RedemptionsLost
+		l.addChecked(isAllowed, "check_batches", k.Name, "Replace the batches of "+k.Name+" that this list lacks, and revoke those that nobody received. "+
+			"Repeat lost refunds, revocations and changes of batches. Undo the redemptions whose success your shop never saw.", "kgs codes takes "+flag)
+		l.addChecked(isAllowed, "allow_redemptions", k.Name, "Only now, let "+k.Name+" redeem again. Spent codes may work until the next step is done.",
+			shelltext.KeyspaceCommand("update", k.Name, "--accept-lost-redemptions"))
+		l.add("redeem_again", k.Name, "Before the shop starts, write CODE,ORDER to FILE for each successful order of "+k.Name+" that was not refunded, "+
+			"and redeem them again. Resume paused batches for this step.", "kgs codes redeem --from-file FILE "+flag)
 	}
 }
 
@@ -184,8 +248,11 @@ func (l *list) addEnd(f Facts) {
 	if f.Disaster.LostWebhooks {
 		l.add("create_webhooks", "", "Create any webhooks again.", "")
 	}
-	for _, id := range f.Webhooks {
-		l.add("resume_webhook", "", "Resume the webhook "+id+".", shelltext.Join("kgs", "webhooks", "resume", id))
+	for _, hook := range f.Webhooks {
+		isCreatedAgain := f.Disaster.LostWebhooks && !hook.IsPaused
+		if !isCreatedAgain {
+			l.addChecked(!hook.IsPaused, "resume_webhook", "", "Resume the webhook "+hook.ID+".", shelltext.Join("kgs", "webhooks", "resume", hook.ID))
+		}
 	}
 	l.add("back_up", "", "Take a backup.", "kgs snapshot save FILE")
 }

@@ -1,6 +1,7 @@
 package checklist
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +16,7 @@ func TestSteps(t *testing.T) {
 	retired := Keyspace{Name: "old", IsSuspended: true, IsRetired: true}
 	gifts := Keyspace{Name: "gifts", HasCodes: true}
 	lostGifts := Keyspace{Name: "gifts", HasCodes: true, RedemptionsLost: true}
+	paused := []Webhook{{ID: "a", IsPaused: true}}
 	open := &pb.Disaster{}
 
 	// A star marks the steps that the confirmation ends.
@@ -22,14 +24,14 @@ func TestSteps(t *testing.T) {
 		facts Facts
 		want  string
 	}{
-		"no disaster": {Facts{Keyspaces: []Keyspace{links, gifts, retired}, Webhooks: []string{"a"}}, ""},
+		"no disaster": {Facts{Keyspaces: []Keyspace{links, gifts, retired}, Webhooks: paused}, ""},
 		"a shortener": {Facts{Disaster: open, Keyspaces: []Keyspace{links}}, "repeat_changes* back_up* confirm*"},
 		"a new cluster": {
 			Facts{Disaster: &pb.Disaster{LostTokens: true, LostWebhooks: true}, Keyspaces: []Keyspace{links}},
 			"repeat_changes* create_tokens* create_webhooks* back_up* confirm*",
 		},
 		"a recovery": {
-			Facts{Disaster: &pb.Disaster{LostNodes: []string{"n1"}}, Keyspaces: []Keyspace{links}, Webhooks: []string{"a"}},
+			Facts{Disaster: &pb.Disaster{LostNodes: []string{"n1"}}, Keyspaces: []Keyspace{links}, Webhooks: paused},
 			"rejoin* start_nodes* repeat_changes* resume_webhook* back_up* confirm*",
 		},
 		"shorter keys come first": {
@@ -57,7 +59,8 @@ func TestSteps(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, step := range Steps(tt.facts) {
+			left, _ := Steps(tt.facts)
+			for _, step := range left {
 				word := strings.TrimSuffix(step.Name+":"+step.Keyspace, ":")
 				if step.UntilConfirmed {
 					word += "*"
@@ -66,5 +69,46 @@ func TestSteps(t *testing.T) {
 			}
 			check.Equal(t, strings.Join(got, " "), tt.want)
 		})
+	}
+}
+
+func TestStepsKeepTheirNumbers(t *testing.T) {
+	f := Facts{
+		Disaster: &pb.Disaster{LostNodes: []string{"n1", "n2"}},
+		Keyspaces: []Keyspace{
+			{Name: "orders", KeyLength: 6, IsSmall: true, IsSuspended: true},
+			{Name: "invoices", KeyLength: 7, IsSmall: true, IsSuspended: true},
+			{Name: "gifts", HasCodes: true, RedemptionsLost: true},
+		},
+		Webhooks: []Webhook{{ID: "a", IsPaused: true}},
+	}
+	first, _ := Steps(f)
+
+	for _, tt := range []struct {
+		act      func()
+		wantDone []int
+	}{
+		{func() { f.Members = []string{"n1"} }, nil},
+		{func() { f.Members = []string{"n1", "n2"} }, []int{1, 2}},
+		{func() { f.Keyspaces[0].IsSuspended = false }, []int{1, 2, 7, 8}},
+		{func() { f.Keyspaces[1].IsSuspended = false }, []int{1, 2, 3, 7, 8, 9, 10}},
+		{func() { f.Keyspaces[2].RedemptionsLost = false }, []int{1, 2, 3, 4, 7, 8, 9, 10, 11, 12}},
+		{func() { f.Webhooks[0].IsPaused = false }, []int{1, 2, 3, 4, 7, 8, 9, 10, 11, 12, 14}},
+	} {
+		tt.act()
+		left, done := Steps(f)
+
+		check.Equal(t, len(left)+len(done), len(first))
+		for _, step := range slices.Concat(left, done) {
+			was := first[step.Number-1]
+			check.Equal(t, step.Name+" "+step.Keyspace, was.Name+" "+was.Keyspace)
+		}
+
+		var numbers []int
+		for _, step := range done {
+			numbers = append(numbers, step.Number)
+			check.Equal(t, step.Command, "")
+		}
+		check.DeepEqual(t, numbers, tt.wantDone)
 	}
 }

@@ -3441,10 +3441,12 @@ components:
         warnings_limited: {type: boolean, description: 'The token is limited to a domain or a key space, and gets only the warnings about what it may read.'}
         warnings_incomplete: {type: boolean, description: 'There may be more warnings, because a node does not answer or runs an older release, or the answering node is not up to date.'}
         steps: {type: array, items: Step, description: 'What is left to do after a disaster, in order. A limited token gets none.'}
+        steps_done: {type: array, items: Step, description: 'The steps that the cluster sees as done, while others are left.'}
     Step:
       type: object
       required: [name, text]
       properties:
+        number: {type: integer, format: int64, description: 'Its place among `steps` and `steps_done`, from 1.'}
         name: {type: string, description: 'Its kind, such as `resume_keyspace`. Later releases may add names.'}
         text: {type: string, description: 'For people. Its words may change.'}
         command: {type: string, description: 'A shell command that does it, or helps to. The admin chooses `FILE` and `DIR`.'}
@@ -3460,6 +3462,21 @@ components:
         node: {type: string, description: The id of the node that it is about.}
         keyspace: {type: string, description: The name of the key space that it is about.}
         requests_fail: {type: boolean, description: Its cause makes requests fail now.}
+        parts: {$ref: '#/components/schemas/WarningParts'}
+    WarningParts:
+      type: object
+      description: The content of `message`, for a program that lays it out. Times in `headline` and `advice` are in RFC 3339 and UTC.
+      required: [headline, advice]
+      properties:
+        headline: {type: string}
+        cause: {type: string, description: 'Such as an error.'}
+        advice: {type: array, items: Advice, description: 'The common case first.'}
+    Advice:
+      type: object
+      required: [text]
+      properties:
+        text: {type: string}
+        command: {type: string, description: 'A shell command. The admin chooses `FILE` and `DIR`.'}
     Clock:
       type: object
       description: |

@@ -126,13 +126,14 @@ func TestClusterWithTwoSides(t *testing.T) {
 	survivor.WaitReady(30 * time.Second)
 
 	p := open(t, 360, survivor.URL+"/#links")
-	p.shows("#health", "steps left")
+	p.shows("#health", "Steps to finish")
 	p.click("#health")
 	p.shows("#warnings", "KgsOtherSide")
 	p.shows(".node .problem", "Another side of this cluster runs on n2 at ")
 }
 
 // The Cluster view begins with the warnings of the API, as text, and marks the facts of a node that they are about.
+// All warnings but the first, and the steps, are as a node of release 0.15.0 sends them.
 func TestWarnings(t *testing.T) {
 	t.Parallel()
 	node := single(t)
@@ -143,11 +144,17 @@ func TestWarnings(t *testing.T) {
 				disk_free_bytes: 1.5 * 2 ** 30, disk_total_bytes: 100 * 2 ** 30,
 				last_backup_at: new Date(Date.now() - 3.5 * 3600e3), certificate_expires_at: "2999-01-31T12:00:00Z",
 			});
-			const disk = { name: "KgsDiskLow", node: "n1", message: "n1 has <b>little</b> room", command: "df -h /" + "long".repeat(40) };
+			const disk = { name: "KgsDiskLow", node: "n1", parts: {
+				headline: "n1 has <b>little</b> room",
+				cause: "cannot write 2027-03-01T12:00:00Z" + "long".repeat(40),
+				advice: [{ text: "It was full at 2027-03-01T12:00:00Z.", command: "df -h /" + "long".repeat(40) }],
+			} };
 			send([space({ name: "s0" })], [disk, ...Array.from({ length: 6 }, (_, i) => warning("KgsKeysLow", "s" + i))])`)
 
 		p.lists("#health-text, #warning-count", "7 warnings|7 warnings")
 		p.lists("#warnings li:nth-child(-n+2) .message", "n1 has <b>little</b> room|The key space s0 has few keys left")
+		p.shows("#warnings .cause", "cannot write 2027-03-01T12:00:00Z")
+		p.lists("#warnings .advice", "It was full at 1 Mar 2027, 17:30.")
 		p.shows(".upkeep", "free disk 1.5 GiB of 100 GiB last backup 3 h ago certificate ends 31 Jan 2999")
 		p.until(`$$(".upkeep .warn").length === 1 && $(".upkeep .warn").textContent.includes("GiB")`)
 		p.accessible("warnings")
@@ -163,9 +170,9 @@ func TestWarnings(t *testing.T) {
 		p.shows("#keyspace-warnings", "s0 has few keys left")
 
 		p.run(`cluster.steps = [{ text: "Exclude the keys.", command: "kgs keys exclude - < FILE" }, { text: "Wait." }]; send(spaces, [])`)
-		p.lists("#health-text", "2 steps left")
+		p.lists("#health-text", "Steps to finish")
 		p.part("cluster")
-		p.lists("#steps :is(.message, code)", "Exclude the keys.|kgs keys exclude - --addr "+node.URL+" < FILE|Wait.")
+		p.lists("#steps :is(.advice, code)", "Exclude the keys.|kgs keys exclude - --addr "+node.URL+" < FILE|Wait.")
 		p.accessible("steps")
 
 		p.run(`delete cluster.steps; send(spaces, [])`)

@@ -112,7 +112,7 @@ func TestCodes(t *testing.T) {
 	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto", "--yes")
 	p = open(t, 360, other.URL+"/ui/#vouchers")
 	p.signIn(admin, "admin")
-	p.shows("#health[data-state=bad]", "steps left")
+	p.shows("#health[data-state=bad]", "Steps to finish")
 	p.enter("#check-code [name=code]", late)
 	p.shows("#code-state .badge", "Valid")
 	p.shows("#code-list", "Next")

@@ -60,7 +60,13 @@ const inventedKeyspaces = `
 			redeemable: true, restricted: true, codes: { issued: 3701, redeemed: 1268 } }),
 	], [{
 		...warning("KgsKeysLow", "orders"),
-		message: "the key space orders has 204,105 of 1,000,000 keys left: allow longer keys, or move its users to another key space and retire it",
+		parts: {
+			headline: "the key space orders has 204,105 of 1,000,000 keys left",
+			advice: [
+				{ text: "Allow longer keys.", command: "kgs keyspace update orders --grow=true" },
+				{ text: "Or move its users to another key space and retire it." },
+			],
+		},
 	}])`
 
 // inventedRedemptions gives the batches a past.

@@ -52,7 +52,7 @@ func TestRecoverALostMajority(t *testing.T) {
 	if said, want := recoverWith(0), "Nothing was changed"; !strings.Contains(said, want) {
 		t.Errorf("without confirmation: got %s, want %q in it", said, want)
 	}
-	if said, want := recoverWith(0, "--yes"), "On n1 and n2, if the data is still there, run this"; !strings.Contains(said, want) {
+	if said, want := recoverWith(0, "--yes"), "Let n1 and n2 rejoin. If the data"; !strings.Contains(said, want) {
 		t.Errorf("the remaining steps lack the other nodes: got %s, want %q in it", said, want)
 	}
 	survivor.Start()

@@ -67,12 +67,23 @@ func (o onCall) sees(name, subject string) (found client.Warning) {
 
 		out, err := o.env.run(o.t, "status", "--check")
 		exit, failed := errors.AsType[*exec.ExitError](err)
-		isShown := strings.Contains(out, "\n"+name+": ") && strings.Contains(out, "\n    "+found.Command+"\n")
+		isShown := strings.Contains(out, "\n"+name+": ") && showsCommands(out, found)
 		return isShown && failed && exit.ExitCode() == 2, fmt.Sprintf("want %+v and exit code 2, got %v:\n%s", found, err, out)
 	})
 
 	o.t.Logf("%s: %s\n    %s", found.Name, found.Message, found.Command)
 	return found
+}
+
+// showsCommands reports whether each command of a warning has a line of its own in the output of 'kgs status'.
+func showsCommands(out string, w client.Warning) bool {
+	advice := []client.Advice{{Command: w.Command}}
+	if w.Parts != nil {
+		advice = w.Parts.Advice
+	}
+
+	isMissing := func(a client.Advice) bool { return a.Command != "" && !strings.Contains(out, "\n    "+a.Command+"\n") }
+	return !slices.ContainsFunc(advice, isMissing)
 }
 
 // seesNo waits until a warning is gone.

@@ -1,10 +1,6 @@
 package members
 
 import (
-	"slices"
-
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -14,11 +10,9 @@ import (
 
 // checklistFacts describes a running cluster for the steps after a disaster.
 func checklistFacts(status cluster.Status, spaces []cluster.KeyspaceStats, hooks []*pb.Webhook) checklist.Facts {
-	f := checklist.Facts{Disaster: proto.CloneOf(status.Disaster)}
+	f := checklist.Facts{Disaster: status.Disaster}
 	for _, n := range status.Nodes {
-		if f.Disaster != nil {
-			f.Disaster.LostNodes = slices.DeleteFunc(f.Disaster.LostNodes, func(id string) bool { return id == n.ID })
-		}
+		f.Members = append(f.Members, n.ID)
 		if f.Join == "" || n.ID == status.Leader {
 			f.Join = n.Cluster
 		}
@@ -39,8 +33,8 @@ func checklistFacts(status cluster.Status, spaces []cluster.KeyspaceStats, hooks
 	}
 
 	for _, h := range hooks {
-		if h.Pause == pb.Webhook_BY_RECOVERY {
-			f.Webhooks = append(f.Webhooks, h.Id)
+		if isPaused := h.Pause == pb.Webhook_BY_RECOVERY; isPaused || h.Pause == pb.Webhook_RUNNING {
+			f.Webhooks = append(f.Webhooks, checklist.Webhook{ID: h.Id, IsPaused: isPaused})
 		}
 	}
 	return f

@@ -6,6 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/checklist"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/admin/warnings"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -18,15 +19,19 @@ func TestANodeThatIsBackNeedsNoStep(t *testing.T) {
 		Disaster: &pb.Disaster{LostNodes: []string{"n1", "n2"}},
 	}
 
-	f := checklistFacts(status, nil, nil)
-	check.DeepEqual(t, f.Disaster.LostNodes, []string{"n2"})
-	check.Equal(t, f.Join, "h3:9080")
-	check.DeepEqual(t, status.Disaster.LostNodes, []string{"n1", "n2"})
+	left, _ := checklist.Steps(checklistFacts(status, nil, nil))
+	check.Contains(t, left[0].Text, "Let n2 rejoin")
+	check.Contains(t, left[1].Text, "--join h3:9080")
 }
 
 // The steps name all key spaces and webhooks.
 func TestALimitedTokenSeesNoSteps(t *testing.T) {
-	seen := &observation{steps: make([]client.Step, 1)}
-	check.Equal(t, len(seen.statusFor(warnings.Viewer{}).Steps), 1)
-	check.Equal(t, len(seen.statusFor(warnings.Viewer{Bearer: fsm.Bearer{Domain: "example.com"}}).Steps), 0)
+	seen := &observation{steps: make([]client.Step, 1), stepsDone: make([]client.Step, 1)}
+	count := func(viewer warnings.Viewer) int {
+		status := seen.statusFor(viewer)
+		return len(status.Steps) + len(status.StepsDone)
+	}
+
+	check.Equal(t, count(warnings.Viewer{}), 2)
+	check.Equal(t, count(warnings.Viewer{Bearer: fsm.Bearer{Domain: "example.com"}}), 0)
 }

@@ -41,10 +41,10 @@ func (l *List) checkBackups(f Facts) {
 		l.warnings = append(l.warnings, warning{
 			Warning: client.Warning{
 				Name: backupsFail,
-				Message: n.ID + " has failed to write a scheduled backup, or to delete old ones, and retries within ten minutes: " +
-					"check its --backup-dir, and save one by hand meanwhile",
-				Command: saveCommand(f.Status.Nodes),
-				Node:    n.ID,
+				Parts: explain(n.ID+" has failed to write a scheduled backup, or to delete old ones",
+					say("it retries within ten minutes"),
+					run("check its --backup-dir, and save one by hand meanwhile", saveCommand(f.Status.Nodes))),
+				Node: n.ID,
 			},
 			source: inMetrics,
 			cause:  n.Report.Process.BackupFailure,
@@ -82,9 +82,8 @@ func (l *List) checkBackupAge(f Facts) {
 
 	l.add(inMetrics, client.Warning{
 		Name: backupOld,
-		Message: "a scheduled backup is overdue (" + strings.Join(findings, ", ") + "): " +
-			"read the log, check whether the --backup-dir hangs, and save one by hand meanwhile",
-		Command: saveCommand(f.Status.Nodes),
+		Parts: explain("a scheduled backup is overdue ("+strings.Join(findings, ", ")+")",
+			run("read the log, check whether the --backup-dir hangs, and save one by hand meanwhile", saveCommand(f.Status.Nodes))),
 	})
 }
 

@@ -22,20 +22,19 @@ func (l *List) checkCertificates(f Facts) {
 		process := n.Report.Process
 		if state := describeEnd(process.ClusterCertificateEnds, process.ClusterCertificateDue, f.now()); state != "" {
 			l.add(inMetrics, client.Warning{
-				Name:    certificateEnds,
-				Message: fmt.Sprintf("the --tls-cert of %s, or its CA, %s: renew it", n.ID, state),
-				Command: "kgs help tls init",
-				Node:    n.ID,
+				Name:  certificateEnds,
+				Parts: explain(fmt.Sprintf("the --tls-cert of %s, or its CA, %s", n.ID, state), run("renew it", "kgs help tls init")),
+				Node:  n.ID,
 
 				RequestsFail: process.ClusterCertificateEnds.Before(f.now()),
 			})
 		}
 		if state := describeEnd(process.HTTPCertificateEnds, process.HTTPCertificateDue, f.now()); state != "" {
 			l.add(inMetrics, client.Warning{
-				Name:    certificateEnds,
-				Message: fmt.Sprintf("the --http-tls-cert of %s %s: copy a new certificate and key over its files", n.ID, state),
-				Command: "kgs help serve",
-				Node:    n.ID,
+				Name: certificateEnds,
+				Parts: explain(fmt.Sprintf("the --http-tls-cert of %s %s", n.ID, state),
+					run("copy a new certificate and key over its files", "kgs help serve")),
+				Node: n.ID,
 
 				// Certificates from the CA may have replaced the file.
 				RequestsFail: process.HTTPCertificateEnds.Before(f.now()) && len(f.Certificates) == 0,
@@ -70,27 +69,26 @@ func describeExpiry(end, now time.Time) string {
 // alone needs nobody.
 func (l *List) checkOrder(c domains.Served) {
 	w := warning{source: inDomains, domain: c.Domain}
-	w.Command = shelltext.Join("kgs", "domains", "retry", c.RetryAs)
+	retry := run("repair the cause, then order it again", shelltext.Join("kgs", "domains", "retry", c.RetryAs))
 
 	switch {
 	case c.State == client.CertificateExpired:
 		w.Name = certificateExpired
 		w.RequestsFail = true
-		w.Message = fmt.Sprintf("the certificate of %s has expired, so browsers refuse its links", c.Name)
+		w.Parts = explain(fmt.Sprintf("the certificate of %s has expired, so browsers refuse its links", c.Name), retry)
 	case c.Cause != "":
 		w.Name = certificateOrderFails
-		w.Message = "the cluster cannot get a certificate for " + c.Name
+		w.Parts = explain("the cluster cannot get a certificate for "+c.Name, retry)
 	default:
 		return
 	}
 
-	if c.Detail != "" {
-		w.Message += ": " + c.Detail
-	}
+	w.Parts.Cause = c.Detail
 
 	// The cluster renews the certificate of a former host even after its DNS record is gone.
 	if isFormerHost := c.RetryAs != c.Domain; isFormerHost {
-		w.Message += "; if you have given up this former host, run " + shelltext.Join("kgs", "domains", "forget", c.RetryAs)
+		forget := run("if you have given up this former host, forget it", shelltext.Join("kgs", "domains", "forget", c.RetryAs))
+		w.Parts.Advice = append(w.Parts.Advice, forget)
 	}
 	l.warnings = append(l.warnings, w)
 }

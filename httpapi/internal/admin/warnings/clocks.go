@@ -14,9 +14,9 @@ const maxClockOffset = 30 * time.Second
 func (l *List) checkClocks(f Facts) {
 	if ahead := f.Status.Clock.Ahead(); ahead > 0 {
 		l.add(inStatus, client.Warning{
-			Name:    clusterClockAhead,
-			Message: fmt.Sprintf("the cluster's clock, by which links expire, is %s the nodes': check their clocks, then set it", describeOffset(ahead)),
-			Command: "kgs cluster clock --set",
+			Name: clusterClockAhead,
+			Parts: explain(fmt.Sprintf("the cluster's clock, by which links expire, is %s the nodes'", describeOffset(ahead)),
+				run("check their clocks, then set it", "kgs cluster clock --set")),
 		})
 	}
 
@@ -28,18 +28,20 @@ func (l *List) checkClocks(f Facts) {
 	}
 
 	reference, agreeing := commonClock(answered)
-	advice := "that of most nodes: correct it, best with NTP"
+	others := "most nodes"
+	advice := "correct it, best with NTP"
 	if agreeing <= len(answered)/2 {
-		advice = "that of " + reference.ID + ": correct the one that is wrong, best with NTP"
+		others = reference.ID
+		advice = "correct the one that is wrong, best with NTP"
 	}
 
 	for _, n := range answered {
 		if offset := n.ClockAhead - reference.ClockAhead; offset.Abs() > maxClockOffset {
 			l.add(inStatus, client.Warning{
-				Name:    clockWrong,
-				Message: fmt.Sprintf("%s: its clock is %s %s", n.ID, describeOffset(offset), advice),
-				Command: "kgs cluster clock",
-				Node:    n.ID,
+				Name: clockWrong,
+				Parts: explain(fmt.Sprintf("the clock of %s is %s that of %s", n.ID, describeOffset(offset), others),
+					say(advice), run("compare the clocks", "kgs cluster clock")),
+				Node: n.ID,
 			})
 		}
 	}

@@ -3,35 +3,49 @@ package warnings
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// checkInitialized warns while the cluster waits for an admin. The command only explains, because an admin
+// checkInitialized warns while the cluster waits for an admin. Its Command only explains, because an admin
 // who runs 'kgs cluster init' without thinking can make the cluster repeat keys.
 func (l *List) checkInitialized(f Facts) {
 	if !f.Status.Uninitialized {
 		return
 	}
 	l.add(inStatus, client.Warning{
-		Name:         notInitialized,
-		Message:      cluster.ErrNotInitialized.Error(),
+		Name: notInitialized,
+		Parts: explain("the cluster is not initialized, and serves no keys and no links",
+			say("if it replaces a cluster that has lost its data, an init lets keys repeat"),
+			run("only if it is new, initialize it", "kgs cluster init"),
+			run("otherwise restore the newest backup", "kgs snapshot restore FILE")),
 		Command:      "kgs help cluster init",
 		RequestsFail: true,
 	})
 }
 
-// checkPause warns while the cluster waits for an admin after a long downtime. Its command is the help, because only
+// checkPause warns while the cluster waits for an admin after a long downtime. Its Command is the help, because only
 // the admin knows which answer is right.
 func (l *List) checkPause(f Facts) {
-	if f.Status.Pause == nil {
+	pause := f.Status.Pause
+	if pause == nil {
 		return
 	}
+
+	downtime := fmt.Sprintf("the cluster was down from %s to %s, which is longer than --max-downtime, "+
+		"and may mean that its disks were put back to a snapshot",
+		timeText(time.UnixMilli(pause.DownSince)), timeText(time.UnixMilli(pause.DownUntil)))
+
 	l.add(inStatus, client.Warning{
-		Name:         pausedAfterDowntime,
-		Message:      "small key spaces and redemptions are paused: " + fsm.ExplainPause(f.Status.Pause),
+		Name: pausedAfterDowntime,
+		Parts: explain("small key spaces and redemptions are paused",
+			say(downtime),
+			run("if no disk was put back, as after a power cut, end the pause", "kgs cluster resume"),
+			run("if the disks of all nodes were put back, and all nodes answer, declare the rollback", "kgs cluster resume --rolled-back"),
+			run("after a rollback, if any node was not put back, does not answer, or is refused, "+
+				"stop all nodes, and recover the one that has the newest data", "kgs cluster recover --data-dir DIR --floor auto")),
 		Command:      "kgs help cluster resume",
 		RequestsFail: true,
 	})
@@ -39,17 +53,17 @@ func (l *List) checkPause(f Facts) {
 
 // checkOtherClusters warns about each node whose settings name a node of another cluster.
 func (l *List) checkOtherClusters(f Facts) {
-	const message = "the settings of %s name another cluster (%s), which can issue the same keys: keep only one, or correct initial-cluster or join"
+	const headline = "the settings of %s name another cluster (%s), which can issue the same keys"
 
 	for _, n := range f.Status.Nodes {
 		if n.OtherClusters == "" {
 			continue
 		}
 		l.add(inStatus, client.Warning{
-			Name:    otherCluster,
-			Message: fmt.Sprintf(message, n.ID, n.OtherClusters),
-			Command: "kgs help cluster check",
-			Node:    n.ID,
+			Name: otherCluster,
+			Parts: explain(fmt.Sprintf(headline, n.ID, n.OtherClusters),
+				run("keep only one, or correct initial-cluster or join", "kgs help cluster check")),
+			Node: n.ID,
 		})
 	}
 }
@@ -60,24 +74,25 @@ func (l *List) checkVoters(f Facts) {
 		return n.Role == cluster.RoleNonvoter
 	})
 
-	var problem, advice string
+	var headline string
+	var advice []client.Advice
 	switch {
 	case len(voters) == 2:
 		a, b := voters[0].ID, voters[1].ID
-		problem = fmt.Sprintf("%s and %s are the only voters, so one failure stops all writes", min(a, b), max(a, b))
-		advice = "let a third node join"
+		headline = fmt.Sprintf("%s and %s are the only voters, so one failure stops all writes", min(a, b), max(a, b))
+		advice = append(advice, say("let a third node join"))
 		if len(f.Status.Nodes) > len(voters) {
-			advice += "; a read replica gets a vote only with 'kgs cluster replace'"
+			advice = append(advice, run("a read replica gets no vote by itself, so read how to give it one", "kgs help cluster replace"))
 		}
 	case len(voters) == 1 && voters[0].ExpectsVoters:
-		problem = voters[0].ID + " is the only voter, but its settings name other nodes"
-		advice = "let them join, or take them out of initial-cluster or join"
+		headline = voters[0].ID + " is the only voter, but its settings name other nodes"
+		advice = append(advice, say("let them join, or take them out of initial-cluster or join"))
 	default:
 		return
 	}
 
 	if slices.ContainsFunc(voters, hasMetOtherSide) {
-		advice = adviceOtherSide
+		advice = []client.Advice{adviceOtherSide}
 	}
-	l.add(inStatus, client.Warning{Name: tooFewVoters, Message: problem + ": " + advice, Command: watchCommand})
+	l.add(inStatus, client.Warning{Name: tooFewVoters, Parts: explain(headline, append(advice, adviceWatch)...), Command: watchCommand})
 }

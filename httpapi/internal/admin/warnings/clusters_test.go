@@ -38,7 +38,7 @@ func TestASurvivorBesideAnotherSideIsNotToldToAddItsOldNodes(t *testing.T) {
 func TestTwoVotersAreToldHowAReplicaGetsAVote(t *testing.T) {
 	w := newWorld()
 	w.n3.Role = cluster.RoleNonvoter
-	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "'kgs cluster replace'")
+	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "'kgs help cluster replace'")
 }
 
 func TestNoLeaderNamesTheCureForAMove(t *testing.T) {

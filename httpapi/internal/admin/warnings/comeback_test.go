@@ -16,5 +16,5 @@ func TestLowKeysSayWhenReturnedOnesComeBack(t *testing.T) {
 	var l List
 	l.checkKeysLeft(cluster.KeyspaceStats{Name: "orders", Size: 1000, Comeback: back}, now)
 	check.Equal(t, len(l.warnings), 1)
-	check.Contains(t, l.warnings[0].Message, "0 of 1,000 keys left", "; 600 returned keys come back at 2027-01-31T13:00:00Z")
+	check.Contains(t, l.For(admin)[0].Message, "0 of 1,000 keys left", "; 600 returned keys come back at 2027-01-31T13:00:00Z")
 }

@@ -11,7 +11,7 @@ import (
 const lowDiskReserves = 8
 
 func (l *List) checkDisks(f Facts) {
-	const advice = "enlarge the volume, or free space on that machine"
+	advice := run("enlarge the volume, or free space on that machine", "df -h")
 
 	for _, n := range f.Status.Nodes {
 		switch r := n.Report; {
@@ -19,19 +19,17 @@ func (l *List) checkDisks(f Facts) {
 		case r.DiskFull:
 			// The node's Problem says so too.
 			l.add(inStatus, client.Warning{
-				Name:    diskFull,
-				Message: fmt.Sprintf("the disk of %s is full: %s", n.ID, advice),
-				Command: "df -h",
-				Node:    n.ID,
+				Name:  diskFull,
+				Parts: explain("the disk of "+n.ID+" is full", advice),
+				Node:  n.ID,
 
 				RequestsFail: !majorityHasRoom(f.Status.Nodes),
 			})
 		case r.DiskFree < lowDiskReserves*r.DiskReserve:
 			l.add(inMetrics, client.Warning{
-				Name:    diskLow,
-				Message: fmt.Sprintf("the disk of %s has only %d MiB free: %s", n.ID, r.DiskFree>>20, advice),
-				Command: "df -h",
-				Node:    n.ID,
+				Name:  diskLow,
+				Parts: explain(fmt.Sprintf("the disk of %s has only %d MiB free", n.ID, r.DiskFree>>20), advice),
+				Node:  n.ID,
 			})
 		}
 	}
@@ -48,13 +46,12 @@ func (l *List) checkDamage(f Facts) {
 
 		w := client.Warning{Name: diskDamaged, Node: n.ID}
 		if n.Report.DamagedRows {
-			w.Message = n.ID + " has damaged rows, and stops if it reads them: keep clients and other nodes away, export its links, " +
-				"and run 'kgs links restore links.jsonl --all --overwrite' in a new cluster"
-			w.Command = "kgs links export >links.jsonl"
+			w.Parts = explain(n.ID+" has damaged rows, and stops if it reads them",
+				run("keep clients and other nodes away, and export its links", "kgs links export >links.jsonl"),
+				run("restore them in a new cluster", "kgs links restore links.jsonl --all --overwrite --addr NEW"))
 		} else {
-			w.Message = fmt.Sprintf("the disk of %s may be failing, because a file of its state could not be read, and it may not start again: %s",
-				n.ID, damageAdvice(n, f.Status.Nodes))
-			w.Command = saveCommand(f.Status.Nodes)
+			w.Parts = explain("the disk of "+n.ID+" may be failing, because a file of its state could not be read, and it may not start again",
+				damageAdvice(n, f.Status.Nodes)...)
 		}
 		l.warnings = append(l.warnings, warning{Warning: w, source: inMetrics, cause: n.Report.Damage})
 	}
@@ -70,7 +67,7 @@ func isDamaged(n cluster.NodeStatus) bool { return n.Report != nil && n.Report.D
 //
 // The advice also asks for a backup, from another node if there is one. A backup reads all rows, and the damaged node
 // would stop as soon as it read a damaged row.
-func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string {
+func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) []client.Advice {
 	var others, healthy int
 	for _, n := range nodes {
 		// A node that is being sent the state is usually about to become a voter.
@@ -85,18 +82,32 @@ func damageAdvice(damaged cluster.NodeStatus, nodes []cluster.NodeStatus) string
 		}
 	}
 
-	const rejoin = "run 'kgs cluster rejoin --data-dir DIR' on its machine, and start it"
+	save := saveCommand(nodes)
+	const rejoin = "kgs cluster rejoin --data-dir DIR"
+	restart := say("then start it")
+
 	switch {
 	case others == 0:
-		return "stop your clients, and save a backup while it still runs; then stop it, and run 'kgs cluster recover --data-dir DIR' on its machine"
+		return []client.Advice{
+			run("stop your clients, and save a backup while it still runs", save),
+			run("then stop it, and recover it on its machine", "kgs cluster recover --data-dir DIR"),
+		}
 	case healthy < others:
-		return "save a backup, and keep it running until the other nodes are healthy"
+		return []client.Advice{run("save a backup, and keep it running until the other nodes are healthy", save)}
 	case others == 1 && damaged.Role != cluster.RoleNonvoter:
 		isOtherVoter := func(n cluster.NodeStatus) bool { return n.ID != damaged.ID && n.Role != cluster.RoleNonvoter }
-		return fmt.Sprintf("save a backup and run 'kgs cluster replace %s%s' through the other voter while both run; once it has exited, %s",
-			damaged.ID, addrFlag(nodes, isOtherVoter), rejoin)
+		return []client.Advice{
+			run("save a backup", save),
+			run("while both run, replace it through the other voter", "kgs cluster replace "+damaged.ID+addrFlag(nodes, isOtherVoter)),
+			run("once it has exited, let it rejoin on its machine", rejoin),
+			restart,
+		}
 	}
-	return fmt.Sprintf("save a backup through another node, stop %s, %s", damaged.ID, rejoin)
+	return []client.Advice{
+		run("save a backup through another node", save),
+		run("stop "+damaged.ID+", and let it rejoin on its machine", rejoin),
+		restart,
+	}
 }
 
 // majorityHasRoom reports whether most voters answer, and have no full disk.

@@ -12,7 +12,7 @@ const dropNotice = 15 * time.Minute
 
 // checkDroppedLines warns about the nodes that have recently lost lines of their log.
 func (l *List) checkDroppedLines(f Facts) {
-	const message = "%s has dropped lines of its log or audit log, last at %s: check the program or the disk that receives them"
+	const headline = "%s has dropped lines of its log or audit log, last at %s"
 
 	for _, n := range f.Status.Nodes {
 		if n.Report == nil || f.now().Sub(n.Report.Process.LastLogDrop) >= dropNotice {
@@ -20,10 +20,10 @@ func (l *List) checkDroppedLines(f Facts) {
 		}
 
 		l.add(inMetrics, client.Warning{
-			Name:    linesDropped,
-			Message: fmt.Sprintf(message, n.ID, timeText(n.Report.Process.LastLogDrop)),
-			Command: "df -h /var/log",
-			Node:    n.ID,
+			Name: linesDropped,
+			Parts: explain(fmt.Sprintf(headline, n.ID, timeText(n.Report.Process.LastLogDrop)),
+				run("check the program or the disk that receives them", "df -h /var/log")),
+			Node: n.ID,
 		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 // checkErasure warns about the nodes that keep the old text of links for too long.
 func (l *List) checkErasure(f Facts) {
-	const message = "%s should have erased the text of deleted and edited links at %s"
+	const headline = "%s should have erased the text of deleted and edited links at %s"
 
 	for _, n := range f.Status.Nodes {
 		if n.Report == nil || n.Report.ErasureOverdue.IsZero() {
@@ -16,10 +16,10 @@ func (l *List) checkErasure(f Facts) {
 		}
 
 		w := client.Warning{
-			Name:    erasureOverdue,
-			Message: fmt.Sprintf(message, n.ID, timeText(n.Report.ErasureOverdue)),
-			Command: logCommand,
-			Node:    n.ID,
+			Name: erasureOverdue,
+			Parts: explain(fmt.Sprintf(headline, n.ID, timeText(n.Report.ErasureOverdue)),
+				run("read the log on its machine", logCommand)),
+			Node: n.ID,
 		}
 		l.warnings = append(l.warnings, warning{Warning: w, source: inMetrics, cause: n.Report.ErasureProblem})
 	}

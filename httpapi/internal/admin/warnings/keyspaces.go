@@ -34,10 +34,9 @@ func (l *List) checkKeyspaces(f Facts) {
 		if space.Codes.GetRedemptionsLost() {
 			l.add(inKeyspaces, client.Warning{
 				Name: redemptionsLost,
-				Message: fmt.Sprintf("no code of %s can be redeemed, "+
-					"because a recovery, a restore or the rejoin of a node that has served apart may have lost redemptions: "+
-					"stop your shop, and do the steps that are left in their order", space.Name),
-				Command:      "kgs help keyspace update",
+				Parts: explain("no code of "+space.Name+" can be redeemed",
+					say("a recovery, a restore or the rejoin of a node that has served apart may have lost redemptions"),
+					run("stop your shop, and do the steps that are left in their order", "kgs help keyspace update")),
 				Keyspace:     space.Name,
 				RequestsFail: true,
 			})
@@ -45,9 +44,8 @@ func (l *List) checkKeyspaces(f Facts) {
 		if space.Suspension != 0 && !space.Retired {
 			l.add(inKeyspaces, client.Warning{
 				Name: keyspaceSuspended,
-				Message: fmt.Sprintf("the key space %s is suspended after a disaster, and issues no keys: "+
-					"do the steps that are left in their order, and resume it only at its step", space.Name),
-				Command:      shelltext.ResumeCommand(space.Name),
+				Parts: explain("the key space "+space.Name+" is suspended after a disaster, and issues no keys",
+					run("do the steps that are left in their order, and resume it only at its step", shelltext.ResumeCommand(space.Name))),
 				Keyspace:     space.Name,
 				RequestsFail: true,
 			})
@@ -62,18 +60,15 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 		return
 	}
 
-	w := client.Warning{
-		Message:      fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, humanize.Comma(int64(space.Left)), humanize.Comma(int64(space.Size))),
-		Keyspace:     space.Name,
-		RequestsFail: space.Left == 0,
-	}
+	w := client.Warning{Keyspace: space.Name, RequestsFail: space.Left == 0}
+	headline := fmt.Sprintf("the key space %s has %s of %s keys left", space.Name, humanize.Comma(int64(space.Left)), humanize.Comma(int64(space.Size)))
 
 	switch share := float64(space.Left) / float64(space.Size); {
 	case share < nearlyExhaustedShare:
 		w.Name = keysNearlyExhausted
 	case runsOutSoon(space, now):
 		w.Name = keysNearlyExhausted
-		w.Message += fmt.Sprintf(", enough for less than %d days", max(space.Exhausted/day+1, 2))
+		headline += fmt.Sprintf(", enough for less than %d days", max(space.Exhausted/day+1, 2))
 	case share <= lowShare:
 		w.Name = keysLow
 	default:
@@ -86,14 +81,12 @@ func (l *List) checkKeysLeft(space cluster.KeyspaceStats, now time.Time) {
 	}
 
 	if space.GrowthBlocked == "" {
-		w.Message += ": allow longer keys, or " + move
-		w.Command = shelltext.KeyspaceCommand("update", space.Name, "--grow=true")
+		w.Parts = explain(headline, run("allow longer keys", shelltext.KeyspaceCommand("update", space.Name, "--grow=true")), say("or "+move))
 	} else {
-		w.Message += ", and cannot grow: " + move
-		w.Command = shelltext.KeyspaceCommand("stats", space.Name)
+		w.Parts = explain(headline+", and cannot grow", say(move), run("see why it cannot grow", shelltext.KeyspaceCommand("stats", space.Name)))
 	}
 	if back := space.Comeback.Describe(now); back != "" {
-		w.Message += "; " + back
+		w.Parts.Advice = append(w.Parts.Advice, say(back))
 	}
 	l.add(inKeyspaces, w)
 }

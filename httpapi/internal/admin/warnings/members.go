@@ -14,6 +14,8 @@ import (
 // watchCommand shows the progress of a repair that no command of kgs can make.
 const watchCommand = "kgs status --watch"
 
+var adviceWatch = run("watch the result", watchCommand)
+
 // checkMembers warns about the leader, unhealthy nodes, closed ports, a split brain and mixed versions.
 func (l *List) checkMembers(f Facts) {
 	l.checkLeader(f.Self, f.Status)
@@ -27,7 +29,7 @@ func (l *List) checkMembers(f Facts) {
 
 // adviceOtherSide replaces the usual advice to start the missing nodes. A recovery has left those nodes
 // behind, and if they form a majority, they can stop the recovered cluster.
-const adviceOtherSide = "a recovery has split the cluster, so start no node until you have chosen a side"
+var adviceOtherSide = say("a recovery has split the cluster, so start no node until you have chosen a side")
 
 // checkLeader says what still works without a leader, and how to get one. A recovery comes last,
 // because a node cannot tell whether the others are lost or work without it.
@@ -36,20 +38,20 @@ func (l *List) checkLeader(self string, status cluster.Status) {
 		return
 	}
 
-	const verdict = "no leader is known, so writes wait, but most links still redirect: "
-	w := client.Warning{Name: noLeader, Command: watchCommand, RequestsFail: true}
+	const headline = "no leader is known, so writes wait, but most links still redirect"
+	w := client.Warning{Name: noLeader, RequestsFail: true}
 
 	switch missing := missingMajority(status); {
 	case isLeaderlessSide(status):
-		w.Message = verdict + adviceOtherSide
+		w.Parts = explain(headline, adviceOtherSide, adviceWatch)
 	case len(missing) > 0:
-		w.Message = verdict + "this is only the view of " + self + ", which may be cut off, " +
-			"so check the missing nodes (" + strings.Join(missing, ", ") + "), and start or reconnect them; " +
-			"if all nodes have moved, restart one with the new cluster addresses in --join; " +
-			"only if their machines are lost for good, see 'kgs help cluster recover'"
-		w.Command = statusCommand(status, missing)
+		w.Parts = explain(headline,
+			run("this is only the view of "+self+", which may be cut off, "+
+				"so check the missing nodes ("+strings.Join(missing, ", ")+"), and start or reconnect them", statusCommand(status, missing)),
+			say("if all nodes have moved, restart one with the new cluster addresses in --join"),
+			run("only if their machines are lost for good, read how to recover", "kgs help cluster recover"))
 	default:
-		w.Message = "no leader is known, so writes wait: a majority of the voters must run and reach one another"
+		w.Parts = explain("no leader is known, so writes wait", say("a majority of the voters must run and reach one another"), adviceWatch)
 	}
 	l.add(inStatus, w)
 }
@@ -118,30 +120,27 @@ func missingMajority(status cluster.Status) []string {
 
 // checkHealth adds at most one warning about a node. Its Problem has the details.
 func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
-	w := client.Warning{Node: n.ID, Command: watchCommand}
-	if n.HTTP != "" {
-		w.Command = shelltext.Join("kgs", "health", "--addr", n.HTTP)
-	}
+	w := client.Warning{Node: n.ID}
 
 	switch {
 	case n.Healthy:
 		return
 	case n.Diverged:
 		w.Name = diverged
-		w.Message = n.ID + " has stopped because its state differs from the leader's: copy its directory and log, then let it rejoin"
-		w.Command = "kgs help cluster rejoin"
+		w.Parts = explain(n.ID+" has stopped because its state differs from the leader's",
+			run("copy its directory and log, then let it rejoin", "kgs help cluster rejoin"))
 	case n.Silent && isLeaderlessSide(status):
 		w.Name = nodeDown
-		w.Message = n.ID + " does not answer: choose a side before you start it, because a majority here can stop the other side"
-		w.Command = "kgs help cluster rejoin"
+		w.Parts = explain(n.ID+" does not answer",
+			run("choose a side before you start it, because a majority here can stop the other side", "kgs help cluster rejoin"))
 	case n.Silent:
 		w.Name = nodeDown
-		w.Message = n.ID + " does not answer: read the end of its log on its machine or in its container, and start it; " +
-			"if it runs, open the way to " + n.Cluster
+		w.Parts = explain(n.ID+" does not answer",
+			run("read the end of its log on its machine or in its container, and start it", "journalctl -u kgs -n 20"),
+			say("if it runs, open the way to "+n.Cluster))
 		if !staysLeaderless(status) { // only a leader can replace a node
-			w.Message += "; if its data is gone, see 'kgs help cluster replace'"
+			w.Parts.Advice = append(w.Parts.Advice, run("if its data is gone, read how to replace it", "kgs help cluster replace"))
 		}
-		w.Command = "journalctl -u kgs -n 20"
 	case n.Report != nil && n.Report.DiskFull:
 		return // checkDisks names the cause
 	case n.OnlyDamaged:
@@ -150,9 +149,17 @@ func (l *List) checkHealth(n cluster.NodeStatus, status cluster.Status) {
 		return // checkPort names the cause
 	default:
 		w.Name = nodeNotReady
-		w.Message = n.ID + " runs, but is not healthy: " + n.Problem
+		w.Parts = explain(n.ID+" runs, but is not healthy", adviceOnHealth(n))
+		w.Parts.Cause = n.Problem
 	}
 	l.add(inStatus, w)
+}
+
+func adviceOnHealth(n cluster.NodeStatus) client.Advice {
+	if n.HTTP == "" {
+		return adviceWatch
+	}
+	return run("see which of its checks fail", shelltext.Join("kgs", "health", "--addr", n.HTTP))
 }
 
 // checkPort warns if other members reach the node only over old connections.
@@ -161,12 +168,13 @@ func (l *List) checkPort(n cluster.NodeStatus) {
 		return
 	}
 
-	const advice = "open that port in the firewalls, or repair DNS if a lookup fails; until then, restart no node, and do not transfer leadership"
 	l.add(inStatus, client.Warning{
-		Name:    peerCallsFail,
-		Node:    n.ID,
-		Message: n.ID + " answers, but " + n.ClosedPort + ": " + advice,
-		Command: watchCommand,
+		Name: peerCallsFail,
+		Node: n.ID,
+		Parts: explain(n.ID+" answers, but "+n.ClosedPort,
+			say("open that port in the firewalls, or repair DNS if a lookup fails"),
+			say("until then, restart no node, and do not transfer leadership"),
+			adviceWatch),
 	})
 }
 
@@ -188,9 +196,9 @@ func (l *List) checkOtherSides(nodes []cluster.NodeStatus) {
 
 	for _, other := range slices.Sorted(maps.Keys(met)) {
 		l.add(inStatus, client.Warning{
-			Name:    otherSide,
-			Message: fmt.Sprintf("another side of this cluster runs on %s since a recovery: stop one side, and let its nodes rejoin", other),
-			Command: "kgs help cluster rejoin",
+			Name: otherSide,
+			Parts: explain("another side of this cluster runs on "+other+" since a recovery",
+				run("stop one side, and let its nodes rejoin", "kgs help cluster rejoin")),
 		})
 	}
 }
@@ -216,8 +224,8 @@ func (l *List) checkVersions(nodes []cluster.NodeStatus) {
 	slices.Sort(groups)
 
 	l.add(inStatus, client.Warning{
-		Name:    mixedVersions,
-		Message: fmt.Sprintf("the nodes run different versions (%s): finish the upgrade, one node at a time", strings.Join(groups, "; ")),
-		Command: watchCommand,
+		Name: mixedVersions,
+		Parts: explain("the nodes run different versions ("+strings.Join(groups, "; ")+")",
+			say("finish the upgrade, one node at a time"), adviceWatch),
 	})
 }

@@ -12,10 +12,9 @@ func (l *List) checkSettingFaults(f Facts) {
 
 		l.warnings = append(l.warnings, warning{
 			Warning: client.Warning{
-				Name:    settingWrong,
-				Message: n.ID + " has a setting that is wrong or not in effect: correct what the log on its machine names",
-				Command: logCommand,
-				Node:    n.ID,
+				Name:  settingWrong,
+				Parts: explain(n.ID+" has a setting that is wrong or not in effect", run("correct what the log on its machine names", logCommand)),
+				Node:  n.ID,
 			},
 			source: inMetrics,
 			cause:  n.Report.Process.SettingFaults,

@@ -38,10 +38,9 @@ func (l *List) checkOpenNodes(f Facts) {
 		}
 
 		l.add(inMetrics, client.Warning{
-			Name:    nodeOpen,
-			Message: n.ID + " requires no tokens, so everybody who reaches it is an admin: " + advice,
-			Command: "kgs help serve",
-			Node:    n.ID,
+			Name:  nodeOpen,
+			Parts: explain(n.ID+" requires no tokens, so everybody who reaches it is an admin", run(advice, "kgs help serve")),
+			Node:  n.ID,
 		})
 	}
 }
@@ -60,9 +59,8 @@ func (l *List) checkEndingTokens(f Facts) {
 
 	l.warnings = append(l.warnings, warning{
 		Warning: client.Warning{
-			Name:    tokenEnds,
-			Message: finding + ": give its program a new token with the same name, role and limits, and revoke the old one",
-			Command: "kgs token list",
+			Name:  tokenEnds,
+			Parts: explain(finding, run("give its program a new token with the same name, role and limits, and revoke the old one", "kgs token list")),
 		},
 		source: inMetrics,
 		cause:  nameTokens(f.EndingTokens),

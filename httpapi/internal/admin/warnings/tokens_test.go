@@ -1,7 +1,7 @@
 package warnings
 
 import (
-	"fmt"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +36,7 @@ func TestOnlyAdminsSeeTokensAndSettings(t *testing.T) {
 	check.Contains(t, got[1].Message, "/secret")
 
 	check.Equal(t, summary(list, Viewer{}), "KgsTokenEnds, KgsSettingWrong n2")
-	check.Equal(t, strings.Count(fmt.Sprint(list.For(Viewer{})), "secret"), 0)
+	check.Equal(t, strings.Count(string(check.Must(json.Marshal(list.For(Viewer{})))), "secret"), 0)
 	check.Equal(t, summary(list, Viewer{Bearer: fsm.Bearer{Keyspaces: []string{"pins"}}}), "")
 }
 

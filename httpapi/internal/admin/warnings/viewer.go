@@ -43,13 +43,9 @@ func (l List) shows(w warning, v Viewer) bool {
 func (l List) For(v Viewer) []client.Warning {
 	visible := []client.Warning{}
 	for _, w := range l.warnings {
-		if !l.shows(w, v) {
-			continue
+		if l.shows(w, v) {
+			visible = append(visible, w.complete(v.Admin && v.SeesMetrics()))
 		}
-		if v.Admin && v.SeesMetrics() && w.cause != "" {
-			w.Message += " (" + w.cause + ")"
-		}
-		visible = append(visible, w.Warning)
 	}
 	return visible
 }

@@ -102,12 +102,12 @@ type List struct {
 	redeemable []string // the names of such key spaces
 }
 
-// warning is a client.Warning, and who may see it.
+// warning is a client.Warning with Parts instead of a Message, and who may see it.
 type warning struct {
 	client.Warning
 	source source
 	domain string // for inDomains
-	// cause completes the message for admins. Other tokens cannot read it elsewhere.
+	// cause is Parts.Cause for admins. Other tokens cannot read it elsewhere.
 	cause string
 }
 

@@ -96,8 +96,7 @@ func checkCases(t *testing.T, cases []findCase) {
 			check.Equal(t, summary(list, admin), tt.want)
 			for _, warning := range list.For(admin) {
 				check.True(t, slices.Contains(byUrgency, warning.Name), "the name is in byUrgency")
-				check.NotEqual(t, warning.Message, "")
-				check.NotEqual(t, warning.Command, "")
+				checkParts(t, warning)
 			}
 		})
 	}
@@ -124,7 +123,7 @@ func TestAdviceWithoutAMajority(t *testing.T) {
 	w.Status.Nodes = append(w.Status.Nodes, replica, replica)
 	warnings := Find(w.Facts).For(admin)
 	check.Contains(t, warnings[0].Message, "links still redirect", "only the view of n1", "the missing nodes (n2, n3)")
-	check.Contains(t, warnings[0].Message, "only if their machines are lost for good, see 'kgs help cluster recover'")
+	check.Contains(t, warnings[0].Message, "only if their machines are lost for good, read how to recover with 'kgs help cluster recover'")
 	check.Equal(t, warnings[0].Command, "kgs status --addr 'http://n2:8080,http://n3:8080'")
 	for _, warning := range warnings {
 		if strings.Contains(warning.Message, "replace") {
@@ -216,9 +215,9 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 		change func(*world)
 		want   string
 	}{
-		{"three voters", func(*world) {}, "through another node, stop n2, run 'kgs cluster rejoin"},
+		{"three voters", func(*world) {}, "through another node; stop n2, and let it rejoin on its machine with 'kgs cluster rejoin"},
 		{"one is away", func(w *world) { silence(w.n3) }, "keep it running"},
-		{"two voters", func(w *world) { w.n3.Role = cluster.RoleNonvoter }, "'kgs cluster replace n2 --addr http://n1:8080' through the other voter"},
+		{"two voters", func(w *world) { w.n3.Role = cluster.RoleNonvoter }, "through the other voter with 'kgs cluster replace n2 --addr http://n1:8080'"},
 		{"a node is joining", func(w *world) {
 			w.Status.Nodes = w.Status.Nodes[:2]
 			w.n1.Role = cluster.RoleNonvoter
@@ -228,11 +227,11 @@ func TestTheAdviceForDamageDependsOnTheOtherVoters(t *testing.T) {
 		{"a replica of one voter", func(w *world) {
 			w.n2.Role = cluster.RoleNonvoter
 			w.n3.Role = cluster.RoleNonvoter
-		}, "through another node, stop n2, run 'kgs cluster rejoin"},
+		}, "through another node; stop n2, and let it rejoin"},
 		{"the only voter", func(w *world) {
 			w.n1.Role = cluster.RoleNonvoter
 			w.n3.Role = cluster.RoleNonvoter
-		}, "save a backup while it still runs; then stop it, and run 'kgs cluster recover"},
+		}, "save a backup while it still runs; then stop it, and recover it on its machine with 'kgs cluster recover"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld()
@@ -459,7 +458,7 @@ func TestCertificates(t *testing.T) {
 func TestAFormerHostCanBeGivenUp(t *testing.T) {
 	w := newWorld()
 	w.site.Cause = "dns"
-	check.Equal(t, Find(w.Facts).For(admin)[0].Message, "the cluster cannot get a certificate for go.example")
+	check.Equal(t, Find(w.Facts).For(admin)[0].Message, "the cluster cannot get a certificate for go.example: repair the cause, then order it again")
 
 	w.site.Domain = fsm.DefaultDomain
 	check.Contains(t, Find(w.Facts).For(admin)[0].Message, "kgs domains forget go.example")
@@ -545,10 +544,10 @@ func TestTokensSeeOnlyWhatTheyMayRead(t *testing.T) {
 
 		secrets, wantSecrets := 0, 0
 		if viewer.Admin {
-			wantSecrets = 2
+			wantSecrets = 4 // two errors, each in the message and in the parts
 		}
 		for _, warning := range list.For(viewer) {
-			secrets += strings.Count(warning.Message, "secret")
+			secrets += strings.Count(warning.Message+warning.Parts.Cause, "secret")
 		}
 		if secrets != wantSecrets {
 			t.Errorf("%+v sees %d errors, want %d", viewer, secrets, wantSecrets)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/shelltext"
 )
 
@@ -25,23 +26,21 @@ var pausedBy = map[pb.Webhook_Pause]string{
 func (l *List) checkWebhooks(f Facts) {
 	for _, hook := range f.Webhooks {
 		w := warning{source: inMetrics}
-		w.Command = shelltext.Join("kgs", "webhooks", "resume", hook.Id)
+		resume := shelltext.Join("kgs", "webhooks", "resume", hook.Id)
 		oldest := time.UnixMilli(hook.Oldest)
 
 		switch {
 		case hook.Pause != pb.Webhook_RUNNING:
 			w.Name = webhookPaused
-			w.Message = fmt.Sprintf("the webhook %s is paused, and its events wait: resume it, or delete it", hook.Id)
+			w.Parts = explain("the webhook "+hook.Id+" is paused, and its events wait", run("resume it", resume), say("or delete it"))
 			w.cause = pausedBy[hook.Pause]
 		case hook.Failures > 0:
 			w.Name = webhookFails
-			w.Message = fmt.Sprintf("the webhook %s fails, and its events wait: repair its receiver, then retry", hook.Id)
+			w.Parts = explain("the webhook "+hook.Id+" fails, and its events wait", run("repair its receiver, then retry", resume))
 			w.cause = hook.Error
 		case hook.Head < hook.Tail && f.now().Sub(oldest) > maxBacklogAge:
 			w.Name = webhookBehind
-			advice, helps := speedUp(hook)
-			w.Message = fmt.Sprintf("the webhook %s has undelivered events from %s: %s", hook.Id, timeText(oldest), advice)
-			w.Command = helps
+			w.Parts = explain(fmt.Sprintf("the webhook %s has undelivered events from %s", hook.Id, timeText(oldest)), speedUp(hook))
 		default:
 			continue
 		}
@@ -49,11 +48,11 @@ func (l *List) checkWebhooks(f Facts) {
 	}
 }
 
-// speedUp returns the advice and the command for a webhook that is behind.
-func speedUp(hook *pb.Webhook) (advice, helps string) {
+// speedUp returns the advice for a webhook that is behind.
+func speedUp(hook *pb.Webhook) client.Advice {
 	if hook.BatchSize >= largeBatch {
-		return "make its receiver faster", shelltext.Join("kgs", "webhooks", "get", hook.Id)
+		return run("make its receiver faster", shelltext.Join("kgs", "webhooks", "get", hook.Id))
 	}
-	return "if its receiver understands batches, send larger ones",
-		shelltext.Join("kgs", "webhooks", "update", hook.Id, "--batch-size", fmt.Sprint(largeBatch))
+	return run("if its receiver understands batches, send larger ones",
+		shelltext.Join("kgs", "webhooks", "update", hook.Id, "--batch-size", fmt.Sprint(largeBatch)))
 }

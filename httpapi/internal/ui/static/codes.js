@@ -94,6 +94,11 @@ export async function recheck() {
   });
 }
 
+// reread follows a change of the cluster, such as a restore. If it fails, the banner says why.
+export function reread() {
+  if (view.found?.take) check(view.found.code, [view.found.keyspace]).catch(() => show(null));
+}
+
 function describe({ keyspace, code, state, take, label, not_before, expires_at, uses, uses_left, redemptions, pause }) {
   const which = { keyspace, code };
   const [name, meaning] = states[state];
@@ -107,7 +112,7 @@ function describe({ keyspace, code, state, take, label, not_before, expires_at, 
         unlisted > 0 && button({ className: "small", "data-key": "undo", onclick: () => undoByReference(which) }, "Undo by reference"),
         take && state !== "revoked" && mayTake(space) && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke")),
       button({ className: "plain close", ariaLabel: "Close the code", title: "Close", onclick: close }, icon("close"))),
-    pause && h("p", { className: "notice" }, pause),
+    pause && h("p", { className: "notice" }, "It cannot be redeemed until an admin ends the pause."),
     take && h("dl", { className: "code-facts" },
       fact("Label", label ? h("bdi", {}, label) : "None"),
       fact("Uses left", `${count(uses_left)} of ${count(uses)}`),

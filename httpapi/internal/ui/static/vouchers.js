@@ -2,7 +2,7 @@
 import { call } from "./api.js";
 import { issueCodes } from "./code-issue.js";
 import { showCodeLists } from "./code-lists.js";
-import { lookUpIn } from "./codes.js";
+import { lookUpIn, reread } from "./codes.js";
 import { confirmChange } from "./confirm.js";
 import { $, button, h, icon, offer, put, render } from "./dom.js";
 import { count } from "./format.js";
@@ -29,6 +29,7 @@ $("new-codes").addEventListener("click", create);
 export function showVouchers({ params, signal }) {
   const wanted = params.get("keyspace");
   draw(wanted);
+  reread();
 
   if (!$("code-card").hidden) showCodeLists(chosen.name, params, signal);
 

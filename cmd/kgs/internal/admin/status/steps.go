@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -17,15 +18,34 @@ func StepLines(t *display.Table, heading string, steps []client.Step, connection
 	if len(steps) > 0 {
 		t.Line("%s", heading)
 	}
+
+	// In a list with numbers, a step without one comes before step 1, and is step 0.
+	hasNumbers := slices.ContainsFunc(steps, func(step client.Step) bool { return step.Number > 0 })
 	for i, step := range steps {
-		t.Line("%3d. %s", i+1, display.Printable(connection.Text(step.Text)))
+		if !hasNumbers {
+			step.Number = i + 1
+		}
+
+		t.Line("%3d. %s", step.Number, display.Printable(connection.Text(step.Text)))
 		if step.Command != "" {
 			t.Line("       %s", display.Printable(connection.Command(step.Command)))
 		}
 	}
 }
 
-// PrintSteps prints the steps that are left after a disaster to stderr. The caller's own work has succeeded, so a
+// allSteps returns the steps that are left and those that are done, in their order.
+func allSteps(status client.ClusterStatus) []client.Step {
+	steps := slices.Clone(status.Steps)
+	for _, step := range status.StepsDone {
+		step.Text = "done: " + step.Text
+		steps = append(steps, step)
+	}
+
+	slices.SortStableFunc(steps, func(a, b client.Step) int { return a.Number - b.Number })
+	return steps
+}
+
+// PrintSteps prints the steps after a disaster to stderr. The caller's own work has succeeded, so a
 // failure is only a warning.
 func PrintSteps(ctx context.Context, s *remote.Session) {
 	ctx, cancel := context.WithTimeout(ctx, stepsTimeout)
@@ -44,5 +64,5 @@ func readSteps(ctx context.Context, s *remote.Session) ([]client.Step, error) {
 	}
 
 	status, err := s.ClusterStatus(ctx)
-	return status.Steps, err
+	return allSteps(status), err
 }

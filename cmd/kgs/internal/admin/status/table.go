@@ -46,7 +46,7 @@ func statusTable(t *display.Table, status client.ClusterStatus, connection remot
 		t.Row(display.Cell{Text: connection.Text(remark), Style: display.Warning})
 	}
 	warningLines(t, status, connection)
-	StepLines(t, "\nSteps that are left:", status.Steps, connection)
+	StepLines(t, "\nSteps after lost writes:", allSteps(status), connection)
 }
 
 // nodeRow returns the cells of a node, without its version.

@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -49,6 +51,27 @@ func TestWarningsAndCheck(t *testing.T) {
 	}
 }
 
+func TestPartsOfAWarningAndNumbersOfSteps(t *testing.T) {
+	const answer = `{"leader":"n1","nodes":[{"id":"n1","role":"leader","healthy":true}],
+		"warnings":[{"name":"KgsBackupOld","message":"all in one","command":"kgs help","parts":{
+			"headline":"none since 2027-03-01T12:00:00Z",
+			"cause":"cannot open 2027-03-01T12:00:00Z\u001b",
+			"advice":[{"text":"Wait until 2027-03-01T12:00:00Z."},{"text":"Look.","command":"df -h"}]}}],
+		"steps":[{"number":1,"text":"Stop."},{"number":3,"text":"Confirm."}],
+		"steps_done":[{"number":2,"text":"Resume."}]}`
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
+	local := display.Time(time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC))
+
+	out := kgs.Run(t, "", "cluster", "status", "--addr", url).Stdout
+	check.Contains(t, out, "\nKgsBackupOld: none since "+local+"\n  cannot open 2027-03-01T12:00:00Z")
+	check.Contains(t, out, "\n  Wait until "+local+".\n  Look.\n    df -h\n")
+	check.Contains(t, out, "\n  1. Stop.\n  2. done: Resume.\n  3. Confirm.\n")
+	check.Equal(t, strings.Contains(out, "\x1b"), false)
+
+	asJSON := kgs.Run(t, "", "cluster", "status", "--format", "json", "--addr", url).Stdout
+	check.Contains(t, asJSON, `"all in one"`, `"kgs help"`)
+}
+
 func TestCheckWithALimitedToken(t *testing.T) {
 	const answer = `{"leader":"n1","nodes":[{"id":"n1","role":"leader","healthy":true}],"warnings":[],"warnings_limited":true}`
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
@@ -71,7 +94,9 @@ func TestWatchReportsNewWarningsButNotTheirFigures(t *testing.T) {
 		nodes := []client.Node{{ID: "n1", DiskFreeBytes: &free}}
 		return view{status: client.ClusterStatus{Nodes: nodes, Warnings: warnings}}.fingerprint()
 	}
-	low := func(message string) client.Warning { return client.Warning{Name: "KgsKeysLow", Message: message} }
+	low := func(message string) client.Warning {
+		return client.Warning{Name: "KgsKeysLow", Message: message, Parts: &client.WarningParts{Headline: message}}
+	}
 
 	check.Equal(t, fingerprint(9, low("200 left")), fingerprint(8, low("199 left")))
 	check.NotEqual(t, fingerprint(9, low("200 left")), fingerprint(9))

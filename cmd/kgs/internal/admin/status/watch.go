@@ -197,6 +197,7 @@ func (v view) fingerprint() string {
 	for i := range s.Warnings {
 		w := &s.Warnings[i]
 		w.Message = numbers.ReplaceAllString(w.Message, "")
+		w.Parts = nil // the message has the same content
 	}
 
 	text, _ := json.Marshal([]any{s, clockAhead}) // cannot fail for these types
