@@ -73,7 +73,7 @@ function banner({ connection, cluster, node, error, heardAt }) {
   return [h("strong", {}, "Reconnecting."), ` No contact with ${node || "this node"} since ${clock(heardAt)}. The page shows an older state. `, reason, others];
 }
 
-// awaitedDecision has no button, because a click by mistake could make the cluster repeat keys.
+// awaitedDecision offers only commands, because one click by mistake could make the cluster repeat keys.
 function awaitedDecision() {
   if (awaitsInit()) return h("div", { className: "decision" }, explain(warning("KgsNotInitialized")));
 
