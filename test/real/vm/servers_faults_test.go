@@ -148,7 +148,7 @@ func testFirewall(s *site) {
 	for _, peer := range s.servers {
 		s.admin("ssh root@" + v.ip + " ufw delete allow proto tcp from " + peer.ip + " to any port 9080")
 	}
-	s.awaitRefusal("kgs status --check", "9080.*\n.*firewall")
+	s.awaitRefusal("kgs status --check", "(?s)9080.*firewall")
 	s.awaitRefusal("kgs cluster check", "9080.*firewall")
 	s.awaitWrites()
 
