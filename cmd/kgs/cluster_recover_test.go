@@ -195,7 +195,7 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 
 	wantRun(t, cli.ExitOK, "webhooks resume "+hook.ID)
 	wantRun(t, cli.ExitOK, "keyspace update gifts --accept-lost-redemptions")
-	wantRun(t, cli.ExitServer, "status --check", "5 steps left", "  1. done: Stop your shop", "  6. Before the shop starts", "kgs codes redeem")
+	wantRun(t, cli.ExitServer, "status --check", "5 steps left", "1. done: Stop your shop", "6. Before the shop starts", "kgs codes redeem")
 	wantRun(t, cli.ExitOK, "keyspace confirm", "Declared done", "redeem them again", "Take a backup")
 	wantRun(t, cli.ExitOK, "status --check")
 }
@@ -209,7 +209,7 @@ func TestRemainingStepsNameTheOtherNodes(t *testing.T) {
 	}
 
 	steps := view.remainingSteps(cluster.Survivor{Lost: []string{"n1", "n2", "n5"}})
-	clitest.CheckContains(t, steps[1].Text, "On n1, n2, n5 and n6, ")
+	clitest.CheckContains(t, steps[1].Text, "Let n1, n2, n5 and n6 rejoin")
 	clitest.CheckContains(t, steps[1].Command, "kgs cluster rejoin")
 	clitest.CheckContains(t, steps[2].Text, "--join h4:9080")
 

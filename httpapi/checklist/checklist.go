@@ -176,12 +176,14 @@ func (f Facts) mayLackRedemptions(k Keyspace) bool {
 func (l *list) addKeys(f Facts) {
 	spaces := f.toResume()
 	if len(spaces) > 0 {
+		areResumed := !slices.ContainsFunc(spaces, func(k Keyspace) bool { return k.IsSuspended })
+
 		var names []string
 		for _, k := range spaces {
-			names = append(names, k.Name)
+			if k.IsSuspended || areResumed {
+				names = append(names, k.Name)
+			}
 		}
-
-		areResumed := !slices.ContainsFunc(spaces, func(k Keyspace) bool { return k.IsSuspended })
 		l.addChecked(areResumed, "stop_programs", "", "Stop every program that takes or holds keys of "+english.WordSeries(names, "and")+", pools included.", "")
 	}
 	if slices.ContainsFunc(f.Keyspaces, f.mayLackRedemptions) {
