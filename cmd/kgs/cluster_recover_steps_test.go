@@ -31,7 +31,7 @@ func TestDamagedRowsLeadToAnExport(t *testing.T) {
 		check.NoError(t, new(remote.Flags).Format.Output(cmd).Print(view, view.table))
 
 		check.Contains(t, out.String(), want, "cannot be repaired")
-		for _, wrong := range []string{"n1 is repaired", "No change is lost", "On n2"} {
+		for _, wrong := range []string{"n1 is repaired", "No change is lost", "Let n2"} {
 			if strings.Contains(out.String(), wrong) {
 				t.Errorf("got %q, want it without %q", &out, wrong)
 			}
