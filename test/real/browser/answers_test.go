@@ -3,7 +3,7 @@ package browser
 import "testing"
 
 // If the response to a creation is lost, the page does not create another link. If a request is refused
-// temporarily, the page retries it and shows that it is waiting.
+// temporarily, the page retries it and shows that it is waiting. After any retry, it tells what has happened.
 func TestLostAnswers(t *testing.T) {
 	t.Parallel()
 	p := open(t, 1280, single(t).URL+"/ui/#links")
@@ -27,6 +27,57 @@ func TestLostAnswers(t *testing.T) {
 	p.run("giveUp()")
 	p.until(`$("#link-list .new") && !$("#progress")`)
 	p.lists("#link-count", "1 link")
+
+	// The node carries out the next change. Then the page gets these answers instead of the node's.
+	lose := func(answers string) {
+		p.run(`window.answers = [` + answers + `]; window.isMade = false`)
+		p.intercept(`if (!options.headers["Idempotency-Key"] || !answers.length) return;
+			isMade ||= !!await node(url, options);
+			return refuse(...answers.shift())`)
+	}
+	p.recordToasts()
+	pauseOrResume := func(item string) {
+		p.click("#link-list .col-menu button")
+		p.choose("#menu", item)
+	}
+
+	// A refusal of the retries says nothing about the first attempt. After a resume, a pause is no repeat of that attempt.
+	lose(`[503, {}], ...Array(4).fill([503, { code: "busy", title: "Busy" }])`)
+	pauseOrResume("Pause")
+	p.until(`said.includes("Busy. An earlier attempt may have taken effect.")`)
+	p.lists("#link-list .badge", "Paused")
+	pauseOrResume("Resume")
+	p.lists("#link-list .badge", "")
+	pauseOrResume("Pause")
+	p.lists("#link-list .badge", "Paused")
+
+	// The retry finds the link below the new beginning, but has not left it out.
+	p.click("#select-page", "#bulk-retarget")
+	p.fill("dialog [name=from_url]", "go.dev")
+	p.fill("dialog [name=to_url]", "go.dev/new")
+	p.click("dialog .primary")
+	p.shows("dialog .report", "1 link will change")
+	lose(`[502, {}]`)
+	p.click("dialog .primary")
+	p.lists("dialog .report", "Changed 1 link, except any that changed meanwhile. An answer may have been lost: the node confirmed only 0. ")
+	p.choose("dialog", "Close")
+
+	// The node repeats the answers to these changes.
+	p.part("keys")
+	p.click("#new-space")
+	p.fill("dialog [name=name]", "orders")
+	lose(`[502, {}]`)
+	p.confirm()
+	p.until(`said.includes("Created orders")`)
+
+	p.choose("#keyspace-actions", "Take keys")
+	lose(`[502, {}]`)
+	p.confirm()
+	p.choose("#taken", "Return keys")
+	p.choose("dialog", "Choose all 5")
+	lose(`[502, {}]`)
+	p.confirm()
+	p.until(`said.includes("Returned 5 keys")`)
 }
 
 // The page handles the answers that only large clusters give.
@@ -53,12 +104,12 @@ func TestRareAnswers(t *testing.T) {
 	// A bulk action resumes at the step that failed.
 	p.intercept(`if (!url.includes("bulk") || options.body.includes("dry_run")) return;
 		window.step = (window.step ?? 0) + 1;
-		if (!JSON.parse(options.body).cursor) return Response.json({ count: 10 * step, next_cursor: "YQ" });
-		return step === 2 ? refuse(409, { title: "Refused" }) : Response.json({ count: 5, skipped: 2, next_cursor: null })`)
+		if (!JSON.parse(options.body).cursor) return Response.json({ count: step, next_cursor: "YQ" });
+		return step === 2 ? refuse(409, { title: "Refused" }) : Response.json({ count: 1, skipped: 2, next_cursor: null })`)
 	p.click("#select-page", "#bulk-pause", "dialog .primary")
-	p.shows("dialog", "Paused 10 links so far. Try again to continue. Refused")
+	p.shows("dialog", "Paused at least 1 of 2 links. Try again to continue. Refused")
 	p.click("dialog .primary")
-	p.shows("dialog", "Paused 15 links. Left out: 2 links of other owners.")
+	p.shows("dialog", "Paused 2 links. Left out: 2 links of other owners.")
 	p.choose("dialog", "Close")
 
 	// A search continues after an empty page, and a failed one is no longer shown as in progress.

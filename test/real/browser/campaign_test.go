@@ -43,6 +43,10 @@ func lookAfterCampaign(t *testing.T, width int64) {
 
 	p.click("#bulk-retarget")
 	p.shows("dialog .names", key)
+	p.fill("dialog [name=from_url]", "older.example")
+	p.enter("dialog [name=to_url]", "new.example")
+	p.shows("dialog .moves", "Searched for targets that begin with https://older.example")
+	p.shoot("no-targets")
 	p.fill("dialog [name=from_url]", "old.example")
 	p.enter("dialog [name=to_url]", "new.example")
 	p.shows("dialog .report", "1 link will change")

@@ -124,11 +124,11 @@ func TestCodes(t *testing.T) {
 	p.lists("#health-text, #lost p", "Healthy")
 
 	p.part("tokens")
-	p.fill("#new-token [name=keyspace]", "gifts")
+	p.click("#new-token [value=gifts]")
 	p.fill("#new-token [name=role]", "keys")
 	p.click("#new-token [name=checkout]")
 	p.enter("#new-token [name=name]", "shop")
-	p.shows("#token-list", "only the key space gifts · only verifies")
+	p.shows("#token-list", "Can verify, redeem and undo codes of gifts.")
 	p.quiet("status of 401")
 }
 
@@ -376,6 +376,10 @@ func TestUnsavedCodesAndSigningOut(t *testing.T) {
 	other.shows("#role", "admin")
 	other.signOut()
 	p.until(`$("#sign-in") && !$("#issued li")`)
+	stranger, _ := tokenOf(t, node, admin, "keys")
+	other.click("[name=remember]")
+	other.signIn(stranger, "keys")
+	p.shows("#sign-in .fault", "Another tab has signed in as keys. To save what this page holds, sign in as ")
 	p.signIn(admin, "admin")
 	p.shows("#issued li", "3 codes")
 

@@ -38,7 +38,7 @@ func TestTheSelectionFollowsTheList(t *testing.T) {
 	p.lists("#link-count, #selected", "10 links")
 }
 
-// Until the user types, a dialog counts all selected links. Some of them may need no change.
+// Some of the selected links may need no change.
 func TestADialogSaysThatFewerLinksChange(t *testing.T) {
 	t.Parallel()
 	node, admin := guarded(t)
@@ -47,11 +47,40 @@ func TestADialogSaysThatFewerLinksChange(t *testing.T) {
 	p.signIn(admin, "admin")
 
 	p.click("#select-page", "#bulk-expiry")
-	p.lists("dialog h2", "Change the expiry of 2 links")
-	p.click("dialog .primary")
-	p.shows("dialog .fault", "With what you entered, 1 link would change. Nothing has changed yet")
+	p.shows("dialog .report", "1 link will change")
+	p.recordToasts()
 	p.confirm()
-	p.shows("body", "Changed 1 link")
+	p.until(`said === "Changed 1 link"`)
+
+	// The user confirms before the page has counted for the new owner, who is a typo at first.
+	tokenOf(t, node, admin, "write")
+	command(t, node, admin, "links", "create", "https://go.dev/3", "--alias", "theirs")
+	command(t, node, admin, "links", "update", "theirs", "--owner", "wendy")
+	p.reread()
+	p.holdTypingTimers()
+	p.click(`[aria-label="Select theirs"]`, "#bulk-owner")
+	p.shows("dialog .report", "3 links selected")
+	p.until(`["wendy", "write"].every((owner) => [...$("dialog input").list.options].some(({ value }) => value === owner))`)
+	p.fill("dialog input", "Wendy")
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "found no token and no link of “Wendy”. Did you mean “wendy”?")
+	p.accessible("unknown-owner")
+	p.fill("dialog input", "wendy")
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "With what you entered, 2 links would change. Nothing has changed yet")
+	p.confirm()
+
+	// A click right after typing does not act on the selection of the earlier search.
+	p.fill("[name=search]", "theirs")
+	p.click("#bulk-delete")
+	p.lists("#link-count, #selected, dialog h2", "1 link")
+}
+
+// holdTypingTimers keeps the page within the moment after a keystroke, however slow the machine is.
+func (p *page) holdTypingTimers() {
+	p.t.Helper()
+	p.run(`const later = setTimeout;
+		window.setTimeout = (work, ms) => later(work, ms === 200 || ms === 300 ? 1e9 : ms)`)
 }
 
 // The page counts only the links that a writer can change, and warns that a writer cannot undo a deletion.
@@ -78,7 +107,7 @@ func TestTheCountsOfAWriter(t *testing.T) {
 	p.click("#bulk-delete")
 	p.shows("dialog .notice", "only an admin can put links back")
 	p.choose("dialog", "Pause instead")
-	p.lists("dialog :is(h2, .names)", "Pause 2 links?|mine, mine2")
+	p.lists("dialog :is(h2, .names, .report)", "Pause 2 links?|mine, mine2|2 links will be paused. ")
 	p.choose("dialog", "Cancel")
 
 	// The preview knows that the writer cannot import the deleted link.

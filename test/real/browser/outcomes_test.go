@@ -94,6 +94,13 @@ func TestOutcomesOfRedeeming(t *testing.T) {
 	p.choose("dialog", "Cancel")
 	p.lists("#code-state .badge", "Redeemed")
 	p.shows("#code-state", "0 of 3")
+
+	p.recordToasts()
+	p.intercept(`if (url.endsWith("revoke") && cut && await node(url, options)) return (cut = null, refuse(502, {}))`)
+	p.click("#code-list .col-menu button")
+	p.choose("#menu", "Revoke")
+	p.confirm()
+	p.until(`said.includes("Revoked 1 code")`)
 }
 
 func TestOutcomesOfCreatingAKeyspace(t *testing.T) {
@@ -121,7 +128,7 @@ func TestOutcomesOfCreatingAKeyspace(t *testing.T) {
 	create("orders", "O-", "10")
 	p.shows("dialog .fault", "Name: a key space with other settings has it")
 	create("tiny", "T-", "5")
-	p.shows("dialog .fault", "raise the length to 6")
+	p.shows("dialog .fault", "fewer than the minimum of a million keys: raise the length to 6")
 
 	create("former", "F-", "9")
 	p.shows("dialog .report", "former exists already, so nothing was created. It is retired: to use it again, choose “Bring back”")
@@ -138,7 +145,7 @@ func TestTheSecretOfANewToken(t *testing.T) {
 	const gone = `!$("#made-token") && !document.body.textContent.match(/kgs_\w+_/)`
 
 	p.enter("#new-token [name=name]", "first")
-	p.shows("#made-token", "The token first Role read · does not expire · not limited")
+	p.shows("#made-token", "The token first Role read · does not expire · can read links; see all key spaces")
 	p.refuseReload()
 
 	// Neither the × nor the next token takes a secret away that the user has not copied.
@@ -157,9 +164,8 @@ func TestTheSecretOfANewToken(t *testing.T) {
 	p.confirm()
 	p.until(gone)
 
-	p.fill("#new-token [name=role]", "keys")
-	p.click("#new-token [name=checkout]", "#new-token .primary")
-	p.shows("#new-token .fault", "key space")
+	p.clickOn(`$("#token-list .badge").closest("li").querySelector("button")`)
+	p.shows("dialog", "revoking it signs you out")
 }
 
 func TestVouchersOfAKeyspaceThatIsClosed(t *testing.T) {

@@ -53,13 +53,34 @@ func TestSigningOutAsksAboutUnsavedKeys(t *testing.T) {
 	t.Parallel()
 	node, admin := guarded(t)
 	p := open(t, 1280, node.URL+"/ui/#keys")
-	p.signIn(admin, "admin")
+	first, id := tokenOf(t, node, admin, "keys")
+	p.signIn(first, "keys")
 	p.click("#take-keys")
 	p.confirm()
 
 	p.click("#account")
 	p.choose("#menu", "Forget the token")
 	p.shows("dialog", "5 keys: Copy or download the keys and the receipt")
+	p.choose("dialog", "Cancel")
+
+	// The token ends. One of another name would discard the keys, and one of the same name brings them back.
+	revoke := func(id string) {
+		command(t, node, admin, "token", "revoke", id)
+		p.until(`$("#sign-in") || !($("#progress") || document.dispatchEvent(new Event("kgs-unauthorized")))`)
+	}
+	revoke(id)
+	p.enter("#secret", admin)
+	p.shows("dialog", "To save what this page holds, sign in as keys.")
+	p.accessible("another-owner")
+	p.choose("dialog", "Cancel")
+	second, id := tokenOf(t, node, admin, "keys")
+	p.signIn(second, "keys")
+	p.shows("#taken li", "5 keys")
+
+	revoke(id)
+	p.enter("#secret", admin)
+	p.click("dialog .primary")
+	p.until(`$("#role").textContent === "admin" && !document.querySelector("#taken li")`)
 }
 
 func TestKeysThatAreReturnedInAnotherSpelling(t *testing.T) {

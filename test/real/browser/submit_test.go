@@ -24,13 +24,13 @@ func TestADoubleClickCreatesOneToken(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/#tokens")
 	p.signIn(admin, "admin")
 	p.fill("#new-token [name=role]", "keys")
-	p.fill("#new-token [name=keyspace]", "orders")
+	p.click("#new-token [value=orders]")
 	p.fill("#new-token [name=ttl]", "1h")
 
 	p.stopTime()
 	p.click("#new-token .primary")
 	p.shows("#made-token", "Role keys · valid until")
-	p.shows("#made-token", "only the key space orders")
+	p.shows("#made-token", "can take keys of orders")
 
 	// With the secret copied, nothing but the guard against a second submit stands in the way.
 	p.run(`navigator.clipboard.writeText = async () => {}; $("#made-token button").click()`)

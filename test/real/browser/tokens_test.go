@@ -161,10 +161,24 @@ func TestATokenForSeveralKeyspaces(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/#tokens")
 	p.signIn(admin, "admin")
 	p.fill("#new-token [name=role]", "write")
-	p.until(`$("#new-token [name=keyspace]")`)
-	p.run(`for (const option of $("#new-token [name=keyspace]").options) option.selected = option.value !== "default"`)
-	p.click("#new-token [name=checkout]", "#new-token .primary")
-	p.shows("#made-token", "only the key spaces gifts, orders · only verifies")
+	p.click("#new-token [value=default]", "#new-token [value=orders]", "#new-token [value=default]")
+	p.until(`!$("#new-token [name=checkout]")`)
+	p.click("#new-token [value=gifts]")
+	p.shows("#token-rights", "take keys of orders; issue, redeem and revoke codes of gifts.")
+	p.click("#new-token [name=checkout]")
+
+	// An editor cannot have these limits, but they are back with the earlier role.
+	p.fill("#new-token [name=role]", "editor")
+	p.shows("#token-rights", "change all links; take keys, and issue, redeem and revoke codes, of all key spaces")
+	p.fill("#new-token [name=role]", "write")
+	const rights = "read and create links, and change its own; take keys of orders; verify, redeem and undo codes of gifts"
+	p.lists("#token-rights", "This token will be able to "+rights+".")
+	p.accessible("token-form")
+
+	p.click("#new-token .primary")
+	p.shows("#made-token", rights)
+	p.shows("#token-list", rights)
+	p.shows("#token-rights", "able to read links")
 	p.shoot("new-token")
 	shop := strings.TrimSpace(p.download(func() { p.choose("#made-token", "Download") }))
 

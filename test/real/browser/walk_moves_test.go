@@ -220,10 +220,11 @@ func (w *walk) changeTag(s sight) {
 func (w *walk) undo(sight) {
 	panel := evaluate[announcement](w.page, `({ Text: $("#deleted strong").innerText, Names: $("#deleted .dim").innerText })`)
 	before := w.world.links()
+	w.forgetToasts()
 	w.clickOnceOrTwice(`$$("#deleted button").find((el) => el.textContent === "Undo")`)
 	w.await(`!$("#deleted [aria-disabled]") && ` + isIdle)
 	w.closeAll()
-	w.wantAsAnnounced(outcome{panel, before, w.world.changedSince(before)})
+	w.wantAsAnnounced(outcome{panel, before, w.world.changedSince(before), w.report()})
 }
 
 func (w *walk) createLink(sight) {

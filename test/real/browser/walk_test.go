@@ -19,9 +19,11 @@ import (
 
 const walkSteps = 14 // of one seed
 
-// A user clicks through the links at random, while another client changes them. After each step, two things must hold:
+// A user clicks through the links at random, while another client changes them and a proxy loses answers. After each
+// step, three things must hold:
 //
 //   - An action has changed exactly the objects, and the number, that the page announced.
+//   - The page has reported that number.
 //   - After its next refresh, the page equals the same page after a reload.
 //
 // Odd seeds walk as an admin, and even ones with the role write. KGS_TEST_WALK_SEEDS=1-200 runs more seeds, and
@@ -58,7 +60,8 @@ func TestRandomWalk(t *testing.T) {
 		})
 	}
 
-	user.quiet("status of 4", "status of 503") // the other client deletes links and takes them away
+	// The other client deletes links and takes them away, and the proxy loses answers.
+	user.quiet("status of 4", "status of 502", "status of 503", "net::ERR_EMPTY_RESPONSE")
 }
 
 // walk is the run of one seed.
@@ -109,6 +112,7 @@ func (w *walk) begin() {
 		window.submitted ??= target;
 		window.announced ??= { Title: text("h2"), Names: text(".hint"), Text: target.innerText };
 	}, true)`)
+	w.recordToasts()
 }
 
 func withStyle(css string) string {
@@ -151,7 +155,9 @@ func (w *walk) step(before sight) sight {
 	w.perhapsInterfere(before.ids())
 
 	move := w.chooseMove(before)
-	w.t.Logf("at %s: %s", before.Hash, move.name)
+	loss := pick(w, noLoss, noLoss, badGateway, cutConnection)
+	w.t.Logf("at %s: %s, with loss %d", before.Hash, move.name, loss)
+	w.world.nextLoss.Store(loss)
 	move.run(w, before)
 
 	if w.isStale {
@@ -287,6 +293,12 @@ type outcome struct {
 	announcement
 	before  links
 	changed []string
+	report  string // what the page said afterwards
+}
+
+// report returns the toasts since the last submit, or else the result in the dialog.
+func (w *walk) report() string {
+	return evaluate[string](w.page, `said || ($("dialog .report")?.innerText ?? "")`)
 }
 
 // confirmDialog presses the dialog's button until the dialog has acted, and closes it. A press after which the dialog
@@ -304,7 +316,7 @@ func (w *walk) confirmDialog(concerned []string) (result outcome, hasActed bool)
 
 		before := w.world.links()
 		w.submit(`$("dialog .primary")`)
-		result = outcome{evaluate[announcement](w.page, "announced"), before, w.world.changedSince(before)}
+		result = outcome{evaluate[announcement](w.page, "announced"), before, w.world.changedSince(before), w.report()}
 
 		// A dialog can also end without acting, if nothing is left to do.
 		isRefused := evaluate[bool](w.page, `submitted.checkVisibility() && (!!$("dialog .primary") || $("dialog .report").innerText.startsWith("No link will"))`)
@@ -318,10 +330,16 @@ func (w *walk) confirmDialog(concerned []string) (result outcome, hasActed bool)
 	return result, false
 }
 
+// forgetToasts also removes the visible one, because the page does not repeat a text that it shows.
+func (w *walk) forgetToasts() {
+	w.run(`document.getElementById("toast").textContent = said = ""`)
+}
+
 // submit clicks the button of a form, and waits for the answer.
 func (w *walk) submit(button string) {
 	w.t.Helper()
 	w.run("window.announced = window.submitted = null")
+	w.forgetToasts()
 	check.Until(w.t, check.Patience, func() (bool, string) { // a new count can move the button during a click
 		w.clickOnceOrTwice(button)
 		return evaluate[bool](w.page, "!!announced"), "the form takes no submit"
@@ -358,5 +376,8 @@ func (w *walk) wantAsAnnounced(o outcome) {
 	isUnchanged := func(id string) bool { return !slices.Contains(o.changed, id) }
 	if len(o.changed) != o.count() || slices.ContainsFunc(o.named(), isUnchanged) {
 		w.t.Fatalf("%d links changed: %v. The dialog said:\n%s", len(o.changed), o.changed, o.Text)
+	}
+	if (announcement{Text: o.report}).count() != len(o.changed) {
+		w.t.Fatalf("%d links changed, but the page reports: %s", len(o.changed), o.report)
 	}
 }

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,13 +30,22 @@ type world struct {
 	url           string // for the browser
 	api           *client.Client
 	admin, writer string // tokens
+	nextLoss      atomic.Int32
 }
+
+// The ways in which the proxy can lose the answer to a change that the node has made.
+const (
+	noLoss        int32 = iota
+	badGateway          // the page retries
+	cutConnection       // the browser may retry by itself, and the page sees no error
+)
 
 func startWorld(t *testing.T) *world {
 	node, admin := guarded(t)
 	writer, _ := tokenOf(t, node, admin, writerName)
 	api := check.Must(client.New(client.Config{Addrs: []string{node.URL}, Token: admin}))
 	t.Cleanup(api.Close)
+	w := &world{t: t, api: api, admin: admin, writer: writer}
 
 	// The walk reloads the page after each step. That is far cheaper if the browser need not ask about each file.
 	proxy := httputil.NewSingleHostReverseProxy(check.Must(url.Parse(node.URL)))
@@ -43,12 +54,29 @@ func startWorld(t *testing.T) *world {
 		if strings.HasPrefix(r.Request.URL.Path, "/ui/") && path.Ext(r.Request.URL.Path) != "" {
 			r.Header.Set("Cache-Control", "max-age=86400")
 		}
-		return nil
+		return w.perhapsLose(r)
 	}
 	server := httptest.NewServer(proxy)
 	t.Cleanup(server.Close)
 
-	return &world{t: t, url: server.URL, api: api, admin: admin, writer: writer}
+	w.url = server.URL
+	return w
+}
+
+// perhapsLose applies nextLoss to the answer to a change that the page may retry.
+func (w *world) perhapsLose(r *http.Response) error {
+	if r.Request.Header.Get("Idempotency-Key") == "" {
+		return nil
+	}
+
+	switch w.nextLoss.Swap(noLoss) {
+	case badGateway:
+		return errors.New("lost")
+	case cutConnection:
+		r.Body.Close()
+		panic(http.ErrAbortHandler)
+	}
+	return nil
 }
 
 // reset leaves the links k0 to k63, which fill two pages, and the two first tokens.

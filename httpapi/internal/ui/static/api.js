@@ -61,7 +61,7 @@ export async function call(method, path, body, { signal, once = true, harmless =
   const attempt = () => {
     sending?.();
     return send(path, request, { format, signal, changes, isRetry: doubtful.has(identity) }).catch((error) => {
-      if (changes && [0, 502, 504].includes(error.status)) doubtful.add(identity);
+      if (changes && outcomeUnknown(error)) doubtful.add(identity);
       throw error;
     });
   };
@@ -70,12 +70,14 @@ export async function call(method, path, body, { signal, once = true, harmless =
   try {
     const answer = await retry(attempt, once ? retries : []);
     settle(identity);
+    if (changes) settleOutdated();
     return answer;
   } catch (error) {
     if (error.status < 500 && error.status !== 401 && !temporary(error)) settle(identity); // 401 says nothing of earlier attempts
     if (error.status === 401 && secret === undefined) document.dispatchEvent(new Event("kgs-unauthorized"));
     error.mayHaveWorked = doubtful.has(identity);
     if (lacksMajority(error)) error.message = majorityMessage(error.mayHaveWorked);
+    else if (error.mayHaveWorked && !outcomeUnknown(error)) error.message = `${error.message.replace(/\.?$/, ".")} An earlier attempt may have taken effect.`;
     throw error;
   } finally {
     if (!background) wait(-1);
@@ -97,6 +99,9 @@ export async function getIndexed(path, { signal, background, building }) {
 }
 
 const temporary = ({ status, code }) => code === "too_many_requests" || ([0, 502, 503, 504].includes(status) && !["index_building", "not_initialized"].includes(code));
+
+// A 503 without a code is a proxy's.
+const outcomeUnknown = ({ status, code }) => [0, 500, 502, 504].includes(status) || (status === 503 && !code);
 
 async function retry(attempt, pauses) {
   for (const ms of pauses) {
@@ -139,6 +144,11 @@ const doubtful = new Set(); // the changes of which an attempt may have reached 
 function settle(identity) {
   unanswered.delete(identity);
   doubtful.delete(identity);
+}
+
+// After another change, the same request is no repeat: pause, resume, pause. Only a creation must still not happen twice.
+function settleOutdated() {
+  for (const identity of unanswered.keys()) if (!/^POST v1\/(links|keys|webhooks)\b/.test(identity)) settle(identity);
 }
 
 function idempotencyKey(identity) {

@@ -1,4 +1,4 @@
-// Exporting links in the formats of `kgs links export`, and with the visits that the list shows.
+// Exporting links in the formats of `kgs links export` and its --spreadsheet, and with the visits that the list shows.
 import { csvLine, joinTags, markText, markURL } from "./csv.js";
 import { ask } from "./dialog.js";
 import { h } from "./dom.js";
@@ -15,12 +15,15 @@ export const exportColumns = ["key", "url", "short_url", "alias", "title", "tags
   "created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"];
 
 const cells = {
+  key: (key) => `'${key}`, // or a spreadsheet would take 00123 for a number
   url: markURL, title: markText, owner: markText, created_by: markText, updated_by: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || ""),
   rules: (rules) => JSON.stringify(rules).replaceAll(";", "\\u003b"),
 };
 
+const cell = (link, name) => (name in link || name === "version" ? (cells[name] ?? String)(link[name] ?? 0) : "");
+
 const formats = (columns) => ({
-  csv: { save: downloadCSV, header: csvLine(columns), line: (link) => csvLine(columns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
+  csv: { save: downloadCSV, header: csvLine(columns), line: (link) => csvLine(columns.map((name) => cell(link, name))) },
   jsonl: { save: download, header: "", line: (link) => `${JSON.stringify(Object.fromEntries(columns.map((name) => [name, link[name]])))}\n` },
 });
 
@@ -45,7 +48,9 @@ export function exportLinks(filter, amount) {
 
 async function write(filter, format, { signal, report, finish }) {
   await learnDomains({ signal }); // one may be new
-  const { save, header, line } = formats(allColumns(hasOtherDomains()))[format];
+  const columns = allColumns(hasOtherDomains());
+  if (format === "csv") columns.push("version"); // with it, the edited file undoes no later edit
+  const { save, header, line } = formats(columns)[format];
   const uncounted = await waitForVisits({ signal, report }).catch((error) => error); // the links matter more than their visits
   signal.throwIfAborted();
 

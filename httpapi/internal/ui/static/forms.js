@@ -69,6 +69,9 @@ export function disclosure(button) {
   return reveal;
 }
 
+// verbatim has the properties of an input whose text the browser must leave alone.
+export const verbatim = { autocomplete: "off", autocapitalize: "off" };
+
 // field returns a labelled input, which is its control.
 export const field = (label, props, help) => h("label", { className: "field" }, label, h("input", props), help && h("small", {}, help));
 

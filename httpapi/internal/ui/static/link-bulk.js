@@ -2,8 +2,10 @@
 import { $, h, put, render } from "./dom.js";
 import { idOf } from "./domain-names.js";
 import { plural } from "./format.js";
-import { cacheNote, ownerField, togglePause } from "./link-edit.js";
+import { field, verbatim } from "./forms.js";
+import { cacheNote, togglePause } from "./link-edit.js";
 import { Fields, webAddress } from "./link-fields.js";
+import { ownerField } from "./link-owner.js";
 import { obstacle } from "./link-parts.js";
 import { askWithPlan } from "./link-plan.js";
 import { Copy, mostCopied, undoHint } from "./link-undo.js";
@@ -23,7 +25,7 @@ const askForChanges = (target, what, body, changes) =>
 
 export function changeTags(target) {
   const edited = () => body[0].dispatchEvent(new Event("input", { bubbles: true })); // removing a tag is no such event
-  const inputs = ["add_tags", "remove_tags"].map((name) => [name, new TagInput(name, labels[name], edited)]);
+  const inputs = ["add_tags", "remove_tags"].map((name) => [name, new TagInput(name, labels[name], edited, { splits: name === "add_tags" })]);
   const body = inputs.map(([, input]) => input.el);
   askForChanges(target, "tags", body, () => {
     const given = inputs.map(([name, input]) => [name, input.value]).filter(([, tags]) => tags.length);
@@ -38,15 +40,14 @@ export function changeExpiry(target) {
 }
 
 export function changeOwners(target) {
-  const field = ownerField("new_owner");
-  askForChanges(target, "owner", field, () => {
-    if (!field.control.value.trim()) throw mistake("new_owner", "enter who gets the links");
-    return { new_owner: field.control.value.trim() };
+  const { el, read, check } = ownerField("new_owner");
+  askForChanges({ ...target, check }, "owner", el, () => {
+    if (!read()) throw mistake("new_owner", "enter who gets the links");
+    return { new_owner: read() };
   });
 }
 
-const urlField = (name, placeholder, help) => h("label", { className: "field" }, labels[name],
-  h("input", { name, placeholder, inputMode: "url", autocomplete: "off", autocapitalize: "off" }), help && h("small", {}, help));
+const urlField = (name, placeholder, help) => field(labels[name], { name, placeholder, inputMode: "url", ...verbatim }, help);
 
 export function retarget(target) {
   const fields = [
@@ -65,7 +66,8 @@ export function retarget(target) {
 
   function show({ changes: entered, count, examples = [], failures = [] }, form) {
     put(form.querySelector(".primary"), entered && count > 0 ? "Replace" : "Preview");
-    render(moves, examples.slice(0, mostShown).map(({ link, from, to }) => h("li", {}, h("strong", {}, link), h("del", {}, from), h("ins", {}, to))),
+    render(moves, entered && count === 0 && h("li", {}, `Searched for targets that begin with ${entered.from}`),
+      examples.slice(0, mostShown).map(({ link, from, to }) => h("li", {}, h("strong", {}, link), h("del", {}, from), h("ins", {}, to))),
       failures.slice(0, mostShown).map(({ link, reason }) => h("li", {}, h("strong", {}, link), `Left out: ${reason}.`)));
   }
 
@@ -115,9 +117,9 @@ function askToDelete(options, offered) {
       if (count <= mostCopied) await copy.read(dialog);
       return count === keys.length && { keys };
     },
-    async done(complete, sum) {
+    async done(complete, count) {
       options.done(complete);
-      if (await copy.offer(complete && !sum.undercounted ? sum.count : undefined)) offered();
+      if (await copy.offer(complete ? count : undefined)) offered();
     },
   });
 }

@@ -1,7 +1,6 @@
 // The dialogs that change one link.
 import { call, get } from "./api.js";
 import { ask } from "./dialog.js";
-import { h } from "./dom.js";
 import { idOf, linkPath } from "./domain-names.js";
 import { when } from "./format.js";
 import { Fields, same } from "./link-fields.js";
@@ -66,25 +65,6 @@ function describe(name, value) {
   if (name === "forward_query") return value ? "on" : "off";
   if (!value) return "empty";
   return name === "not_before" || name === "expires_at" ? when(value).textContent : `“${[value].flat().join(", ")}”`;
-}
-
-export const ownerField = (name, value, more) => h("label", { className: "field" }, labels.owner,
-  h("input", { name, value, autocomplete: "off", autocapitalize: "off" }),
-  h("small", {}, "The e-mail address of a person, in lower case, or the name of a token. ", more));
-
-// changeOwner calls done after the change.
-export function changeOwner(link, done) {
-  const field = ownerField("owner", link.owner, "Leave it empty for no owner.");
-  ask({
-    title: `Change the owner of ${idOf(link)}`,
-    body: field,
-    action: "Change owner",
-    async work() {
-      await call("PATCH", linkPath(link), { owner: field.control.value.trim() });
-      toast(`Saved ${idOf(link)}`);
-      done();
-    },
-  });
 }
 
 export const cacheNote = "Browsers may remember the target of a permanent redirect for an hour.";

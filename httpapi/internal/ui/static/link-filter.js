@@ -8,7 +8,7 @@ import { TagInput } from "./tag-input.js";
 const form = $("search");
 const names = ["search", "domain", "state", "owner", "from", "to", "order"]; // of controls and of parameters
 const chipLabels = { domain: "Domain", state: "Status", owner: "Owner", from: "Created from", to: "Created until" };
-const tagInput = new TagInput("tag", "Tags", (tags) => apply(tags));
+const tagInput = new TagInput("tag", "Tags", (tags) => apply(tags), { splits: false });
 let params = new URLSearchParams();
 let typing = 0; // timer
 
@@ -65,6 +65,7 @@ function read(tags, domain) {
 
 function apply(tags = params.getAll("tag"), domain = params.get("domain")) {
   clearTimeout(typing);
+  typing = 0;
   params = read(tags, domain);
   if (!$("links").hidden) replace(hashOf("links", params));
 }
@@ -75,6 +76,9 @@ form.addEventListener("input", ({ target }) => {
   clearTimeout(typing);
   typing = setTimeout(apply, 200);
 });
+
+// Otherwise the next click could act on the selection of the earlier search.
+form.addEventListener("focusout", () => typing && apply());
 
 form.addEventListener("submit", (event) => event.preventDefault());
 

@@ -46,8 +46,8 @@ export class Copy {
     hold(this, "Links are being deleted, and the page has their only copy.");
   }
 
-  // offer shows the panel for the links that are gone, and returns whether there are any. deleted is their number, if
-  // that is known.
+  // offer shows the panel for the links that are gone, and returns whether there are any. deleted is the node's
+  // count, if the deletion is complete.
   async offer(deleted) {
     const left = [0, deleted].includes(this.size) ? [] : await Array.fromAsync(readAll(this.#filter, {})).catch(() => null);
     for (const link of left?.flat() ?? []) this.#links.delete(idOf(link));

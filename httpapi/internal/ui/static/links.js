@@ -214,7 +214,7 @@ for (const [name, action] of Object.entries(actions)) {
     if (complete && name === "delete") endSelection();
     refresh();
   };
-  $(`bulk-${name}`).addEventListener("click", () => action({ ...selection(), done }));
+  $(`bulk-${name}`).addEventListener("click", () => action({ ...selection(), onlyOwn: state.ticks.isAll, done }));
 }
 
 $("select-page").addEventListener("click", (event) => on.select(null, event));

@@ -74,14 +74,23 @@ async function introduce(secret, background) {
   return answer;
 }
 
+const isOtherOwner = ({ owner }) => owner && shownTo && owner !== shownTo;
+
+const wayToSave = () => `To save what this page holds, sign in as ${shownTo}.`;
+
 function become(next) {
+  if (isOtherOwner(next)) {
+    if (!holdsAny()) return discardAll(); // removes the other owner's data, also from memory
+    fault($("sign-in"), new Error(`Another tab has signed in as ${next.owner}. ${wayToSave()}`));
+    next = { auth: true };
+  }
+
   const news = JSON.stringify([next, domainHosts()]);
   if (news === drawn) return;
 
   drawn = news;
   self = next;
   shownTo ??= self.owner;
-  if (self.owner && self.owner !== shownTo) return discardAll(); // removes the other owner's data, also from memory
   hideForbidden(self);
   put($("role"), self.person ?? self.role ?? "");
   put($("account-kind"), self.person ? "Signed in as " : "Token: ");
@@ -96,8 +105,12 @@ onSubmit(form, async (data) => {
   const secret = data.get("token").trim();
   if (!/^[!-~]+$/.test(secret)) throw new Error("This is not a token. Tokens start with kgs_ and have no spaces.");
   const next = await introduce(secret);
+  if (isOtherOwner(next) && !await mayLeave("Discard and sign in", wayToSave())) return;
+
   token.forget();
   token.set(secret, { remember: data.has("remember") });
+  if (isOtherOwner(next)) return discardAll();
+
   form.reset();
   become(next);
   document.dispatchEvent(new Event("kgs-token"));

@@ -17,11 +17,14 @@ export class TagInput {
   #input;
   #list;
   #onChange;
+  #splits;
 
-  // onChange gets the tags whenever the user adds or removes one.
-  constructor(name, label, onChange = () => {}) {
+  // onChange gets the tags whenever the user adds or removes one. If splits is true, a comma ends a tag. A field for
+  // existing tags must not split, because a tag can contain a comma.
+  constructor(name, label, onChange = () => {}, { splits = true } = {}) {
     const id = `tag-input-${serial++}`;
     this.#onChange = onChange;
+    this.#splits = splits;
     this.#list = h("ul", {
       id: `${id}-list`, className: "popup", popover: "manual", role: "listbox", ariaLabel: "Tags in use",
       onmousedown: (event) => event.preventDefault(), // keeps the focus in the input
@@ -69,7 +72,7 @@ export class TagInput {
   #typed() {
     const parts = this.#input.value.split(",");
     this.#offer(this.#suggested);
-    if (parts.length > 1) this.#add(...parts.map((part) => part.trim()));
+    if (this.#splits && parts.length > 1) this.#add(...parts.map((part) => part.trim()));
     else this.#suggest();
   }
 

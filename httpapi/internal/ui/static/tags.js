@@ -4,7 +4,7 @@ import { $, button, h, icon, neighbor, put, render } from "./dom.js";
 import { scope } from "./domain-names.js";
 import { follow } from "./follow.js";
 import { count, plural } from "./format.js";
-import { fault } from "./forms.js";
+import { fault, field, verbatim } from "./forms.js";
 import { readLevel } from "./health.js";
 import { tagLink } from "./link-parts.js";
 import { askWithPlan } from "./link-plan.js";
@@ -76,15 +76,15 @@ function targetOf(tag) {
 }
 
 function rename(tag) {
-  const input = h("input", { name: "to", value: tag, autocomplete: "off", autocapitalize: "off", autofocus: true });
+  const body = field(labels.to, { name: "to", value: tag, ...verbatim, autofocus: true }, "If the name is in use, the two tags merge.");
+  const input = body.control;
   function changes() {
     const to = input.value.trim();
     if (!to || to === tag) throw mistake("to", "enter a different name");
     return { to };
   }
-  const body = h("label", { className: "field" }, labels.to, input, h("small", {}, "If the name is in use, the two tags merge."));
   const title = () => `Rename the tag ${tag}`;
-  askWithPlan({ ...targetOf(tag), path: "v1/tags/rename", firstPath: deletePath, title, body, action: "Rename", changes, did: "Renamed the tag on" });
+  askWithPlan({ ...targetOf(tag), path: "v1/tags/rename", firstPath: deletePath, title, body, action: "Rename", changes, found: "will change", did: "Renamed the tag on" });
   input.select();
 }
 

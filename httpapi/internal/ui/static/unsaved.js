@@ -28,7 +28,7 @@ export async function mayDiscard(thing) {
 }
 
 // mayLeave asks about all things, but releases none, because leaving can still fail.
-export const mayLeave = async (action) => !holdsAny() || confirm([...new Set(losses.values())], action);
+export const mayLeave = async (action, ...advice) => !holdsAny() || confirm([...new Set(losses.values()), ...advice], action);
 
 // discardAll reloads the page, and does not let the browser offer to stay.
 export function discardAll() {
