@@ -156,7 +156,7 @@ func (w *walk) step(before sight) sight {
 
 	move := w.chooseMove(before)
 	loss := pick(w, noLoss, noLoss, badGateway, cutConnection)
-	w.t.Logf("at %s: %s, with loss %d", before.Hash, move.name, loss)
+	w.t.Logf("at %s: %s, with %s", before.Hash, move.name, loss)
 	w.world.nextLoss.Store(loss)
 	move.run(w, before)
 

@@ -29,15 +29,17 @@ type world struct {
 	t             *testing.T
 	url           string // for the browser
 	api           *client.Client
-	admin, writer string // tokens
-	nextLoss      atomic.Int32
+	admin, writer string       // tokens
+	nextLoss      atomic.Value // a loss
 }
 
-// The ways in which the proxy can lose the answer to a change that the node has made.
+// A loss is a way in which the proxy can lose the answer to a change that the node has made.
+type loss string
+
 const (
-	noLoss        int32 = iota
-	badGateway          // the page retries
-	cutConnection       // the browser may retry by itself, and the page sees no error
+	noLoss        loss = "no loss"
+	badGateway    loss = "a 502"            // the page retries
+	cutConnection loss = "a cut connection" // the browser may retry by itself, and the page sees no error
 )
 
 func startWorld(t *testing.T) *world {
