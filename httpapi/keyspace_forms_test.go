@@ -4,42 +4,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-func TestTheSameWordsCreateAKeyspaceOfAnyReleaseAgain(t *testing.T) {
+func TestTheSameWordsCreateAKeyspaceAgain(t *testing.T) {
 	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
-		create := func(name, words string) exchange {
-			const form = `"alphabet":"crockford32","length":8,"standalone":true`
-			return s.send("POST /v1/keyspaces", `{"name":"`+name+`",`+form+`,"blocklist":[`+words+`]}`)
+		create := func(words string) exchange {
+			const form = `"name":"ids","alphabet":"crockford32","length":8,"standalone":true`
+			return s.send("POST /v1/keyspaces", `{`+form+`,"blocklist":[`+words+`]}`)
 		}
 
-		// The first and the last list are equally long, so their number of words cannot tell them apart.
-		for name, stored := range map[string][]string{
-			"literal": {"bad", "pig"},
-			"exact":   {"bad"},
-			"current": {"bad", "p1g"},
-		} {
-			_, err := s.Node("n1").CreateKeyspace(harness.Patient(t), &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
-				Name:       name,
-				Alphabet:   keyspace.Alphabets["crockford32"],
-				Length:     8,
-				Standalone: true,
-				Blocklist:  stored,
-			}}, nil)
-			check.NoError(t, err)
+		create(`"pig","bad"`).wantStatus(201)
+		check.DeepEqual(t, check.Must(s.Node("n1").Machine().Keyspace("ids")).Blocklist, []string{"bad", "p1g"})
 
-			again := create(name, `"pig","bad"`).wantStatus(200)
-			check.Equal(t, strings.Contains(again.Body.String(), "keeps the blocklist"), name != "current")
-			create(name, `"pig","sad"`).wantProblem(409, "keyspace_exists")
-		}
-
-		create("new", `"pig","bad"`).wantStatus(201)
-		check.DeepEqual(t, check.Must(s.Node("n1").Machine().Keyspace("new")).Blocklist, []string{"bad", "p1g"})
+		create(`"pig","bad"`).wantStatus(200)
+		create(`"pig","sad"`).wantProblem(409, "keyspace_exists")
 	})
 }
 

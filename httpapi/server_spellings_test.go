@@ -28,15 +28,8 @@ func (n *listedNode) wantKeys(query, want string) {
 func TestTypedKeyspaces(t *testing.T) {
 	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
-		const word = `{"name":"old","alphabet":"numeric","length":9,"blocklist":["mice","zoo"]}`
+		const word = `{"name":"word","alphabet":"numeric","length":9,"blocklist":["mice","zoo"]}`
 		n.send("POST", "/v1/keyspaces", word).wantProblem(400, "invalid_keyspace", "digits", "chars:numeric")
-		harness.MustCreateKeyspace(t, n.Node, &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
-			Name:      "old", // as an earlier version did
-			Alphabet:  "numeric",
-			Length:    9,
-			Blocklist: []string{"mice", "zoo"},
-		}})
-		n.send("POST", "/v1/keyspaces", word).wantStatus(200)
 
 		const ranges = `{"name":"new","alphabet":"a-f2-5","length":8,"blocklist":["face","zoo","a b"]}`
 		for _, status := range []int{201, 200} {

@@ -38,7 +38,7 @@ func TestAlphabet(t *testing.T) {
 
 func TestBlocklistSkipsWords(t *testing.T) {
 	s := keyspace.Space{Alphabet: keyspace.Alphabets["hex"], Length: 8, Prefix: "Go-"}
-	words, note := parseBlocklist(s, false, []string{"two words", " BAD\r", "bad", "", "o-dead", "deadbeefcafe", "ab", "good", "fäde", strings.Repeat("a", 70)}, withLookAlikes)
+	words, note := parseBlocklist(s, false, []string{"two words", " BAD\r", "bad", "", "o-dead", "deadbeefcafe", "ab", "good", "fäde", strings.Repeat("a", 70)})
 	if want := []string{"bad", "deadbeefcafe", "o-dead"}; !slices.Equal(words, want) {
 		t.Errorf("got %q, want %q", words, want)
 	}
@@ -54,14 +54,14 @@ func TestBlocklistShortensLongLists(t *testing.T) {
 		list = append(list, fmt.Sprintf("w%04d", i), fmt.Sprintf("w%04ds", i), fmt.Sprintf("long%04d", i))
 	}
 
-	words, note := parseBlocklist(s, false, list, withLookAlikes)
+	words, note := parseBlocklist(s, false, list)
 	check.Equal(t, len(words), 600)
 	check.Contains(t, note, "600 words that other words", "600 words that keys can only")
 	_, err := keyspace.CleanBlocklist(s, words)
 	check.NoError(t, err)
 
 	// A key space that grows keeps the long words too.
-	words, _ = parseBlocklist(s, true, list, withLookAlikes)
+	words, _ = parseBlocklist(s, true, list)
 	check.Equal(t, len(words), 1200)
 }
 
@@ -82,7 +82,7 @@ func TestBlockedWordsAreSpelledWithLookAlikes(t *testing.T) {
 		}
 
 		space := keyspace.Space{Alphabet: alphabet, Length: 16, Prefix: c.prefix}
-		words, _ := parseBlocklist(space, false, strings.Fields(c.list), withLookAlikes)
+		words, _ := parseBlocklist(space, false, strings.Fields(c.list))
 		if got := strings.Join(words, " "); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -96,7 +96,7 @@ func TestLookAlikesDoNotMakeAListTooLong(t *testing.T) {
 	}
 
 	space := keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 12}
-	words, note := parseBlocklist(space, false, list, withLookAlikes)
+	words, note := parseBlocklist(space, false, list)
 	check.Contains(t, note, "200 words with 0 or 1")
 	check.Equal(t, slices.IsSorted(words), true)
 

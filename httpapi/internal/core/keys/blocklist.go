@@ -17,11 +17,11 @@ const shortestWord = 3
 // Admins often upload a published list of offensive words. Such a list contains phrases and non-Latin words,
 // and may be longer than a key space can store. Without this filter, keyspace.CleanBlocklist would refuse the
 // whole list for a single bad word.
-func parseBlocklist(space keyspace.Space, grows bool, list []string, spell speller) (words []string, note string) {
+func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []string, note string) {
 	// An admin can let any key space grow later, so start with all words that its longest possible
 	// keys could contain.
 	var skipped skippedWords
-	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list, spell)
+	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list, withLookAlikes)
 
 	// If the list is too long, first drop each word that contains another word of the list. The
 	// shorter word blocks those keys anyway.
