@@ -44,8 +44,6 @@ func (n *Node) startRaft() error {
 	n.dir.Snapshots.Took = n.transport.SetSnapshot
 
 	timedFSM := n.raftFSM()
-	log, timedLog := n.raftLog()
-	n.logs = log
 	logEnd, err := n.dir.LogEnd()
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
@@ -62,7 +60,7 @@ func (n *Node) startRaft() error {
 		Self:     config.LocalID,
 		Supports: n.supportsCandidate,
 	})
-	log, membersRead := n.transport.HideSoleVote(log, logEnd)
+	log, timedLog, membersRead := n.raftLog(logEnd)
 
 	// The transport answers heartbeats while raft waits for the disk to store a term or a vote.
 	stable := n.transport.Stable(n.dir.Stable)
@@ -154,17 +152,36 @@ func (n *Node) raftFSM() *health.TimedFSM {
 	return &health.TimedFSM{BatchingFSM: machine}
 }
 
-// raftLog returns the log as raft sees it, and the wrapper in it that times the writes for the
-// health checks.
-func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
-	timed := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
+// raftLog returns the log as raft sees it, which ends at the given position. It also returns the wrapper that times
+// the writes, and a function to call once raft has started.
+//
+// The wrappers are listed from the disk up, so an entry passes them from the last to the first.
+func (n *Node) raftLog(end raftlog.Position) (log raft.LogStore, timed *health.TimedLog, started func()) {
+	// The directory adds two wrappers itself, because replays and repairs use the log without raft:
+	//   - raftlog.Guard ends each write by a deadline, even if the disk hangs.
+	//   - raft.LogCache serves the latest entries to followers without the disk.
+	log = n.dir.Logs
 
-	// If the log rejects entries, as on a full disk, the node no longer counts as caught up.
-	log := n.transport.Log(n.roster.Log(timed), n.progress.FallBehind)
+	// The health checks and the warnings about delays need the time of each write.
+	timed = &health.TimedLog{LogStore: log, OnWrite: n.delays.NoteWrite}
+
+	// The first entry gets the founders' disk ids, so that no emptied node passes for a founder.
+	log = n.roster.Log(timed)
+
+	// A follower must be able to continue with the entries after its snapshot.
+	log = n.transport.ContinueAfterSnapshots(log)
+
+	// The transport sends entries while they are written. A node whose write fails no longer counts as caught up.
+	log = n.transport.Watch(log, n.progress.FallBehind)
+
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
-	return log, timed
+	n.logs = log
+
+	// A new node must not elect itself. This wrapper comes last, because it changes raft's own copy of an entry.
+	log, started = n.transport.HideSoleVote(log, end)
+	return log, timed, started
 }
 
 // raftSnapshots returns the snapshots as raft sees them.

@@ -410,7 +410,7 @@ var assorted = []bug{
 		words: "a follower does not know its own snapshot's last entry any more",
 		edits: []edit{
 			{"cluster/raft.go", "n.dir.Snapshots.Took = n.transport.SetSnapshot\n", "\n"},
-			{"cluster/internal/network/raftnet/retention.go", "		last = min(last, newest.Index-1)\n", ""},
+			{"cluster/internal/network/raftnet/log_snapshots.go", "		last = min(last, newest.Index-1)\n", ""},
 		},
 		pkg:     "./test/cluster/storage",
 		run:     "TestADeposedLeaderGoesOnFromItsOwnSnapshot",

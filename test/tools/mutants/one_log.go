@@ -58,7 +58,7 @@ var oneLog = []bug{
 	{
 		name:  "deleted-entries-block",
 		words: "raft waits for ever for the entries that a snapshot has replaced",
-		edits: []edit{{"cluster/internal/network/raftnet/truncate.go", "\t*entry = raft.Log{Index: index, Type: raft.LogNoop}\n\treturn nil\n", "\treturn err\n"}},
+		edits: []edit{{"cluster/internal/network/raftnet/log_snapshots.go", "\t*entry = raft.Log{Index: index, Type: raft.LogNoop}\n\treturn nil\n", "\treturn err\n"}},
 		pkg:   "./cluster",
 		run:   "TestP8_AStartAppliesNoEntryOfADeposedLeader",
 	},

@@ -78,21 +78,11 @@ func (d *Delays) run(ctx context.Context, after func(time.Duration) <-chan time.
 	}
 }
 
-// Log returns a log whose writes d times.
-func (d *Delays) Log(log raft.LogStore) raft.LogStore { return watchedLog{log, d} }
-
-type watchedLog struct {
-	raft.LogStore
-	delays *Delays
-}
-
-func (l watchedLog) StoreLogs(entries []*raft.Log) error {
-	start := time.Now()
-	err := l.LogStore.StoreLogs(entries)
-	if took := time.Since(start); took > l.delays.limit {
-		l.delays.report(slowDisk, took, "entries", len(entries))
+// NoteWrite reports a write of so many entries to raft's log, if it took too long.
+func (d *Delays) NoteWrite(took time.Duration, entries int) {
+	if took > d.limit {
+		d.report(slowDisk, took, "entries", entries)
 	}
-	return err
 }
 
 // Transport returns a transport whose heartbeats d times.

@@ -30,6 +30,7 @@ func (s Speed) IsSlow() bool { return s.SlowFor > 0 }
 // TimedLog measures the speed of raft's log.
 type TimedLog struct {
 	raft.LogStore
+	OnWrite func(took time.Duration, entries int) // called after each write; may be nil
 
 	mu      sync.Mutex
 	began   time.Time     // of the write in progress, or zero
@@ -46,6 +47,15 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 
 	err := l.LogStore.StoreLogs(entries)
 
+	took := l.endWrite(err)
+	if l.OnWrite != nil {
+		l.OnWrite(took, len(entries))
+	}
+	return err
+}
+
+// endWrite records the end of the write in progress, and returns how long it took.
+func (l *TimedLog) endWrite(err error) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -63,7 +73,7 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 		l.slowRun = 0
 	}
 
-	return err
+	return took
 }
 
 // Speed returns what the latest writes show, however long ago they were.

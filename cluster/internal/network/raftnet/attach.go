@@ -161,25 +161,6 @@ func (t *Transport) SendCommit(to raft.ServerID) { t.pipelines.tell(to) }
 // IsAway reports whether the last call to the peer in the term got no answer.
 func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreachable.has(id, term) }
 
-// Log returns the log for raft to use. refused is called when entries could not be stored.
-func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
-	log = emptiedLog{listWatchingLog{log, t}, &t.snapshot}
-	return retainingLog{log, t.retention, &t.snapshot, t.storing, func(err error) {
-		t.writing.Store(false)
-		if err != nil {
-			refused()
-		}
-	}}
-}
-
-func (t *Transport) storing(entries []*raft.Log) {
-	t.writing.Store(true)
-	if len(entries) > 0 {
-		t.pipelines.storing(entries)
-		t.idle.stored(entries[len(entries)-1].Index)
-	}
-}
-
 // Wait returns when all calls in the background have ended, after Close.
 func (t *Transport) Wait() { t.calls.Wait() }
 

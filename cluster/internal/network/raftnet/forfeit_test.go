@@ -127,7 +127,7 @@ func startCandidate(t *testing.T, lists ...raft.Configuration) *lateCandidate {
 		return err
 	}}
 
-	r := check.Must(raft.NewRaft(cfg, machine, a.Log(store, func() {}), store, snaps, a))
+	r := check.Must(raft.NewRaft(cfg, machine, a.Watch(a.ContinueAfterSnapshots(store), func() {}), store, snaps, a))
 	t.Cleanup(func() { check.NoError(t, r.Shutdown().Error()) })
 	a.raft.Store(r)
 	a.servers.Store(new(node{raft: r}.servers))

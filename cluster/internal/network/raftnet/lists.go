@@ -85,45 +85,30 @@ func (t *Transport) listChanged() {
 	}
 }
 
-// listWatchingLog records each member list after it is stored, and before raft adopts it.
-type listWatchingLog struct {
-	raft.LogStore
-	transport *Transport
-}
-
-func (l listWatchingLog) StoreLog(entry *raft.Log) error {
-	return l.stored([]*raft.Log{entry}, l.LogStore.StoreLog(entry))
-}
-
-func (l listWatchingLog) StoreLogs(entries []*raft.Log) error {
-	return l.stored(entries, l.LogStore.StoreLogs(entries))
-}
-
-func (l listWatchingLog) stored(entries []*raft.Log, err error) error {
+// noteListsIn records the member lists among entries that raft has tried to store. It must be called before raft
+// adopts them.
+func (t *Transport) noteListsIn(entries []*raft.Log, isStored bool) {
 	if len(entries) == 0 {
-		return err
+		return
 	}
 
 	// If the entries replace the latest list, raft has gone back to the one before, even if the write has failed.
-	latest, _ := l.transport.lists.latest(0)
+	latest, _ := t.lists.latest(0)
 	if entries[0].Index <= latest || slices.ContainsFunc(entries, isMemberList) {
-		l.transport.listChanged()
+		t.listChanged()
 	}
 
-	if err == nil {
-		l.transport.lists.add(entries...)
+	if isStored {
+		t.lists.add(entries...)
 	}
-	return err
 }
 
-// GetLog records the lists that raft reads at its start. It reads those after its snapshot last, in order.
-func (l listWatchingLog) GetLog(index uint64, entry *raft.Log) error {
-	err := l.LogStore.GetLog(index, entry)
-	isStarting := l.transport.raft.Load() == nil
-	if err == nil && isStarting && isMemberList(entry) && !l.transport.InSnapshot(index) {
-		l.transport.lists.add(entry)
+// noteRead records the lists that raft reads at its start. It reads those after its snapshot last, in order.
+func (t *Transport) noteRead(entry *raft.Log) {
+	isStarting := t.raft.Load() == nil
+	if isStarting && isMemberList(entry) && !t.InSnapshot(entry.Index) {
+		t.lists.add(entry)
 	}
-	return err
 }
 
 func isMemberList(entry *raft.Log) bool { return entry.Type == raft.LogConfiguration }

@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 func TestTheLatestStoredListIsKnown(t *testing.T) {
@@ -13,8 +14,8 @@ func TestTheLatestStoredListIsKnown(t *testing.T) {
 	disk := raft.NewInmemStore()
 	check.NoError(t, disk.StoreLogs([]*raft.Log{list(9), {Index: 10}, list(11), list(12)}))
 
-	var tr Transport
-	log := listWatchingLog{disk, &tr}
+	tr := transportOn(t, memnet.New(), "a")
+	log := tr.Watch(disk, func() {})
 	tr.Restored(raft.SnapshotMeta{Index: 10, ConfigurationIndex: 3})
 
 	latest := func(committedUpTo uint64) [2]uint64 {
@@ -42,7 +43,7 @@ func TestEachChangeOfTheListIsReported(t *testing.T) {
 	changes := 0
 	transport := &Transport{}
 	transport.OnListChange(func() { changes++ })
-	log := listWatchingLog{raft.NewInmemStore(), transport}
+	log := transport.Watch(raft.NewInmemStore(), func() {})
 
 	check.NoError(t, log.StoreLog(&raft.Log{Index: 1, Type: raft.LogConfiguration}))
 	check.Equal(t, changes, 1)

@@ -112,7 +112,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	log := wrapped.Log(n.guard, func() {})
+	log := wrapped.Watch(wrapped.ContinueAfterSnapshots(n.guard), func() {})
 	if c.log != nil {
 		log = c.log(log)
 	}

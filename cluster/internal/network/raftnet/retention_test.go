@@ -17,12 +17,12 @@ import (
 type retentionRig struct {
 	*retention
 	t   *testing.T
-	log retainingLog
+	log snapshotLog
 }
 
 func newRetentionRig(t *testing.T) retentionRig {
 	s := newRetention(newUnreachablePeers().isWanted)
-	log := retainingLog{raft.NewInmemStore(), s, new(atomic.Pointer[raftlog.Position]), func([]*raft.Log) {}, func(error) {}}
+	log := snapshotLog{raft.NewInmemStore(), s, new(atomic.Pointer[raftlog.Position])}
 	check.NoError(t, log.StoreLogs(logtest.Batch(1, 100, 1)))
 	return retentionRig{s, t, log}
 }

@@ -1,10 +1,8 @@
 package raftnet
 
 import (
-	"errors"
 	"io"
 	"slices"
-	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -23,7 +21,7 @@ import (
 //
 // Raft does not notice the deletion. It would try to compare new entries with the deleted ones, fail to read
 // them, and reject every append. The leader would then resend the snapshot forever (raft#697).
-// Transport.adjust and emptiedLog prevent that.
+// Transport.adjust and snapshotLog.GetLog prevent that.
 
 // RestoringFSM calls restored after each restored snapshot.
 type RestoringFSM struct {
@@ -48,33 +46,6 @@ func (t *Transport) Restored(snapshot raft.SnapshotMeta) {
 	t.SetSnapshot(raftlog.Position{Index: snapshot.Index, Term: snapshot.Term})
 	t.lists.reset(snapshot.ConfigurationIndex)
 	t.listChanged()
-}
-
-// emptiedLog wraps the log store so that raft accepts new entries after kgs has deleted the whole log, which
-// kgs does when it installs a snapshot.
-//
-// For example, a follower's log ends at entry 120, and the follower installs a snapshot that ends at 100. Raft
-// still believes that it has entries up to 120. When the leader sends entry 101, raft reads its own entry 101
-// to compare the two. That read would fail, and raft would reject the append. So while the log is empty,
-// GetLog returns a fake entry 101 with term 0. Raft sees that the terms differ, forgets entries 101 to 120,
-// and stores the leader's entries.
-type emptiedLog struct {
-	raft.LogStore
-	snapshot *atomic.Pointer[raftlog.Position]
-}
-
-func (l emptiedLog) GetLog(index uint64, entry *raft.Log) error {
-	err := l.LogStore.GetLog(index, entry)
-	end := l.snapshot.Load()
-	if !errors.Is(err, raft.ErrLogNotFound) || end == nil || index != end.Index+1 {
-		return err
-	}
-
-	if last, lastErr := l.LastIndex(); last > 0 || lastErr != nil {
-		return err
-	}
-	*entry = raft.Log{Index: index, Type: raft.LogNoop}
-	return nil
 }
 
 // SetSnapshot records the end of the newest snapshot that the state machine contains.
