@@ -128,7 +128,7 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 	w.requests.Assign(commands)
 	defer w.requests.Finish(commands)
 
-	answers := w.forwardUnlessIndexing(ctx, commands)
+	answers := w.sendToLeader(ctx, commands)
 	// A client's retry may fail now although its first attempt has reached the log. It must get
 	// the stored answer of that attempt.
 	w.recallAnswers(ctx, commands, answers)
