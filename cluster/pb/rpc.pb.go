@@ -777,7 +777,7 @@ type StatusResponse struct {
 	TokensByDefault bool `protobuf:"varint,51,opt,name=tokens_by_default,json=tokensByDefault,proto3" json:"tokens_by_default,omitempty"`
 	// The absolute path of a file on the node's machine that holds a valid admin token; "" if the node knows of none.
 	AdminTokenFile string `protobuf:"bytes,52,opt,name=admin_token_file,json=adminTokenFile,proto3" json:"admin_token_file,omitempty"`
-	// The node is set to end the cluster's requirement for tokens. Releases up to 0.13.0 never say so.
+	// The node is set to end the cluster's requirement for tokens.
 	TokensOff bool `protobuf:"varint,50,opt,name=tokens_off,json=tokensOff,proto3" json:"tokens_off,omitempty"`
 	// Why the node makes no progress. The cause may lie with the network or the leader.
 	Stall string `protobuf:"bytes,21,opt,name=stall,proto3" json:"stall,omitempty"`
@@ -1809,7 +1809,7 @@ type BurnRequest struct {
 	Codes []*pb.CodeReport `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
 	// Leases that the cluster should look up. They come in a request of their own, before the keys.
 	Leases []*LeaseRow `protobuf:"bytes,5,rep,name=leases,proto3" json:"leases,omitempty"`
-	// Keys that the loser has excluded, in a request of their own. Releases up to 0.13.0 neither send nor read them.
+	// Keys that the loser has excluded, in a request of their own.
 	Exclusions    *pb.ExcludeKeys `protobuf:"bytes,57,opt,name=exclusions,proto3" json:"exclusions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1947,17 +1947,15 @@ type BurnResponse struct {
 	Refused []string `protobuf:"bytes,1,rep,name=refused,proto3" json:"refused,omitempty"`
 	// The number of keys that the cluster has burned, by key space.
 	Burned map[string]uint64 `protobuf:"bytes,2,rep,name=burned,proto3" json:"burned,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Always set. Without it, 0.13.0 ignores burned.
-	Counted bool `protobuf:"varint,3,opt,name=counted,proto3" json:"counted,omitempty"`
 	// The number of keys that wait for their tier (key length), by the loser's name for the key space.
 	Waiting map[string]uint64 `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The key spaces that have stopped redeeming, because they lack changes of the loser.
 	Suspended []string `protobuf:"bytes,5,rep,name=suspended,proto3" json:"suspended,omitempty"`
-	// Always set. Without it, 0.13.0 warns that the cluster has not read BurnRequest.codes.
+	// The cluster has read BurnRequest.codes. Only a loser of 0.15.0 asks, and fails without it.
 	ReadsCodes bool `protobuf:"varint,6,opt,name=reads_codes,json=readsCodes,proto3" json:"reads_codes,omitempty"`
 	// Those of BurnRequest.leases that the cluster has too.
 	SharedLeases []*LeaseRow `protobuf:"bytes,7,rep,name=shared_leases,json=sharedLeases,proto3" json:"shared_leases,omitempty"`
-	// The cluster has read BurnRequest.exclusions.
+	// The cluster has read BurnRequest.exclusions. Only a loser of 0.15.0 asks, and warns without it.
 	ReadsExclusions bool `protobuf:"varint,57,opt,name=reads_exclusions,json=readsExclusions,proto3" json:"reads_exclusions,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -2005,13 +2003,6 @@ func (x *BurnResponse) GetBurned() map[string]uint64 {
 		return x.Burned
 	}
 	return nil
-}
-
-func (x *BurnResponse) GetCounted() bool {
-	if x != nil {
-		return x.Counted
-	}
-	return false
 }
 
 func (x *BurnResponse) GetWaiting() map[string]uint64 {
@@ -2485,11 +2476,10 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\bLeaseRow\x12\x12\n" +
 	"\x04tier\x18\x01 \x01(\rR\x04tier\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12$\n" +
-	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\xe9\x03\n" +
+	"\x04used\x18\x03 \x01(\v2\x10.kgs.fsm.v1.UsedR\x04used\"\xd5\x03\n" +
 	"\fBurnResponse\x12\x18\n" +
 	"\arefused\x18\x01 \x03(\tR\arefused\x12@\n" +
-	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12\x18\n" +
-	"\acounted\x18\x03 \x01(\bR\acounted\x12C\n" +
+	"\x06burned\x18\x02 \x03(\v2(.kgs.cluster.v1.BurnResponse.BurnedEntryR\x06burned\x12C\n" +
 	"\awaiting\x18\x04 \x03(\v2).kgs.cluster.v1.BurnResponse.WaitingEntryR\awaiting\x12\x1c\n" +
 	"\tsuspended\x18\x05 \x03(\tR\tsuspended\x12\x1f\n" +
 	"\vreads_codes\x18\x06 \x01(\bR\n" +
@@ -2501,7 +2491,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a:\n" +
 	"\fWaitingEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"5\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01J\x04\b\x03\x10\x04\"5\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\"\x10\n" +

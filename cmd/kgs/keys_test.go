@@ -111,7 +111,7 @@ func TestTakePrintsTheReceiptThatLinksNeedWithOneRequest(t *testing.T) {
 	}{
 		{"true", "", true},
 		{"false", "", false},
-		{"", "", true}, // a node of 0.14.0
+		{"", "", true}, // a proxy has dropped the header
 		{"", `,"take":"7"`, false},
 	} {
 		url := clitest.API(t, map[string]http.HandlerFunc{

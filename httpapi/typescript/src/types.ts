@@ -15,7 +15,7 @@ export interface Keys {
   warning?: string;
   /** When the codes become valid, in RFC 3339. Absent if they have no start. */
   not_before?: string;
-  /** When the codes expire, in RFC 3339. Absent if they never do, and until the cluster is upgraded. */
+  /** When the codes expire, in RFC 3339. Absent if they never do. */
   expires_at?: string;
 }
 

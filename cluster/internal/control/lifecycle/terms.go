@@ -11,7 +11,7 @@ import (
 // Before founding a cluster, the nodes compare their lists of initial nodes as text. A node without the flag
 // appends waitsForInit to its list (see FoundingTerms), so the lists match only if the flags do.
 //
-// The constant's text is unrelated to this purpose, but must not change, because nodes of 0.14.0 compare it too.
+// The constant's text is unrelated to this purpose, but must not change, because nodes of 0.15.0 compare it too.
 const waitsForInit = " [needs 0.14.0 or later on all nodes]"
 
 // FoundingTerms returns the text on which all initial nodes must agree, given their sorted list.

@@ -19,7 +19,7 @@ class Keys:
     receipt: str
     take: str = ""  # the id of the take, in a redeemable key space
     warning: str = ""  # if the key space now has so many codes that they can be guessed
-    expires_at: datetime | None = None  # of codes; None if they never expire, and until the cluster is upgraded
+    expires_at: datetime | None = None  # of codes; None if they never expire
     not_before: datetime | None = None  # of codes; None if they have no start
 
 

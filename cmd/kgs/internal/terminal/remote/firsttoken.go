@@ -67,7 +67,7 @@ func (f *Flags) findTokenSource(ctx context.Context) string {
 
 	deadline := time.Now().Add(min(f.Timeout, firstTokenWait))
 	for {
-		source, err := api.TokenSource(ctx) // nodes before 0.15.0 do not have the route
+		source, err := api.TokenSource(ctx)
 		mayWait := f.timeoutGiven && time.Now().Before(deadline)
 		if err != nil || source.Holder != "" || !mayWait || !cancelable.Sleep(ctx, 2*tokenPoll) {
 			return display.Printable(tokenAdvice(source))
