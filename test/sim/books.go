@@ -48,7 +48,6 @@ func (b *books) check(w *world) {
 	if why := now.fault(before, b.doubtful, w.plan.profile.graceful); why != "" {
 		w.violate("conservation", "%s: %d are used, %d given, %d buffered and %d count as lost", why, now.Used, b.given-1, now.Buffered, now.Lost)
 	}
-	w.counts.checked("conservation", 1)
 	b.last = now
 	b.checkCounters(w, in)
 }
@@ -66,7 +65,6 @@ func (b *books) checkCounters(w *world, in office) {
 		if why := cmp.Or(c.SumFault(), c.IssuedFault(uint64(b.given), uint64(b.doubtful))); why != "" {
 			w.violate("counters", "%s: %+v", why, c)
 		}
-		w.counts.checked("counters", 1)
 	}
 }
 
@@ -87,7 +85,6 @@ func (w *world) readCounters() {
 			}
 			w.ended.counters = append(w.ended.counters, c)
 		}
-		w.counts.checked("counters", len(list.Keyspaces))
 	}
 }
 

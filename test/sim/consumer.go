@@ -94,7 +94,6 @@ func (c *consumer) create() {
 	c.spaces.mu.Unlock()
 	body := wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-", "grow", true, "floor", 1_000_000-leftAtFirst)
 	a := c.w.send(c.home, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: patience})
-	c.w.counts.checked("key spaces", 1)
 	c.spaces.mu.Lock()
 	defer c.spaces.mu.Unlock()
 	switch {

@@ -5,33 +5,38 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/support/oracle"
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
-// counts is what a run adds to the report.
-type counts struct {
-	mu     sync.Mutex
-	run    report.Run
-	deaths []time.Duration // of a leader, while nothing else was wrong: its successor's first write counts
-	moves  []time.Duration // graceful transfers, likewise
-	vain   map[string]int  // faults that had no effect
+// tally has the numbers of one run, or of several.
+type tally struct {
+	faults       map[string]int // by class, if they had an effect
+	vain         map[string]int // faults that had no effect
+	outcomes     map[string]int // of the clients' requests
+	leaderDeaths int
+	keys         int // issued to clients, each once
 }
 
-func newCounts() *counts {
-	return &counts{vain: map[string]int{}, run: report.Run{
-		Operations: map[string]int{},
-		Outcomes:   map[string]int{},
-		Faults:     map[string]int{},
-		Checks:     map[string]int{},
-	}}
+func newTally() tally {
+	return tally{faults: map[string]int{}, vain: map[string]int{}, outcomes: map[string]int{}}
 }
+
+// counts is what a run counts while it lasts.
+type counts struct {
+	mu sync.Mutex
+	tally
+	deaths []time.Duration // of a leader, while nothing else was wrong: its successor's first write counts
+
+	recoveries []float64 // milliseconds from each of those deaths to that write
+}
+
+func newCounts() *counts { return &counts{tally: newTally()} }
 
 // fault counts one that had an effect; others are only remembered as tried in vain.
 func (c *counts) fault(class string, struck bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if struck {
-		c.run.Faults[class]++
+		c.faults[class]++
 	} else {
 		c.vain[class]++
 	}
@@ -40,14 +45,14 @@ func (c *counts) fault(class string, struck bool) {
 func (c *counts) had(class string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.run.Faults[class] > 0
+	return c.faults[class] > 0
 }
 
 // death counts the death of a leader.
 func (c *counts) death() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.run.Deaths++
+	c.leaderDeaths++
 }
 
 // timed notes when something began that clients notice.
@@ -60,21 +65,7 @@ func (c *counts) timed(list *[]time.Duration, at time.Duration) {
 func (c *counts) op(op oracle.Op) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.run.Operations[op.Kind.String()]++
-	c.run.Outcomes[op.Outcome.String()]++
-}
-
-func (c *counts) checked(oracle string, n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.run.Checks[oracle] += n
-}
-
-// lost notes how many keys died with leaders, and how many could have.
-func (c *counts) lost(keys, bound uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.run.LostKeys, c.run.LostBound = keys, bound
+	c.outcomes[op.Outcome.String()]++
 }
 
 // sum is what the history adds.
@@ -91,15 +82,14 @@ func (c *counts) sum(ops []oracle.Op) {
 				keys[key] = true
 			}
 		case oracle.Create:
-			c.run.Links++
 			keys[op.GotKey] = true
 		}
 	}
-	c.run.Keys = uint64(len(keys))
+	c.keys = len(keys)
 	c.timings(ops)
 }
 
-// timings are the times from each event to the first write that succeeded after it.
+// timings are the times from each death to the first write that succeeded after it.
 func (c *counts) timings(ops []oracle.Op) {
 	writes := func(after time.Duration) (float64, bool) {
 		first := oracle.Never
@@ -121,12 +111,7 @@ func (c *counts) timings(ops []oracle.Op) {
 	}
 	for _, at := range c.deaths {
 		if ms, ok := writes(at); ok {
-			c.run.Recoveries = append(c.run.Recoveries, ms)
-		}
-	}
-	for _, at := range c.moves {
-		if ms, ok := writes(at); ok {
-			c.run.Transfers = append(c.run.Transfers, ms)
+			c.recoveries = append(c.recoveries, ms)
 		}
 	}
 }

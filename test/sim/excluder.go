@@ -80,7 +80,6 @@ func (e *excluder) exclude(space string, keys []string) bool {
 		return false
 	}
 
-	e.w.counts.checked("excluded keys", len(keys))
 	if space == campaign {
 		e.verify(keys[len(keys)-1], revokes, recoveries)
 	}

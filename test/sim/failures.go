@@ -113,7 +113,6 @@ var (
 			if index, _ := p.disk.NewestSnapshot(); index+n.w.plan.snapshotEach < middle {
 				n.w.violate("bounded log", "the last snapshot of %s ends at %d, and the log reached %d three starts ago", p.member.id, index, middle)
 			}
-			n.w.counts.checked("bounded log", 1)
 		},
 	}
 	// stuckLeader: the leader's disk hangs until another node has taken over.
@@ -166,12 +165,11 @@ func (w *world) judgeReturn(m *member) {
 	}) {
 		w.violate("liveness", "%s is back in a healthy cluster, and not ready within %s: %s", m.id, readyWithin, w.indexes())
 	}
-	w.counts.checked("liveness", 1)
 }
 
 // judgeFailovers judges what a single change of the leader may miss by chance.
 func (w *world) judgeFailovers() {
-	if took := slices.Sorted(slices.Values(w.counts.run.Recoveries)); len(took) >= enoughSamples {
+	if took := slices.Sorted(slices.Values(w.counts.recoveries)); len(took) >= enoughSamples {
 		if median := took[len(took)/2]; median > float64(succeededIn.Milliseconds()) {
 			w.conclude("liveness", "after %d single deaths of a leader, the median time to the next write is %.0f ms", len(took), median)
 		}

@@ -290,15 +290,12 @@ var (
 var (
 	transfer = &fault{name: "transfer of leadership", run: func(n *nemesis, name string) {
 		if p := n.anyone(); p != nil {
-			began, before := n.w.lived(), n.w.office()
+			before := n.w.office()
 			a := n.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/cluster/transfer", Timeout: patience})
 			n.w.note("%s: %d %s", name, a.Status, a.Body)
 			n.struck = a.Status/100 == 2
 			if a.Status/100 == 2 && before.leader != nil && n.w.office() == before {
 				n.w.violate("membership", "leadership was transferred, and %s leads on in term %d", before.leader.member.id, before.term)
-			}
-			if a.Status/100 == 2 && n.w.plan.profile.calm {
-				n.w.counts.timed(&n.w.counts.moves, began)
 			}
 		}
 	}}

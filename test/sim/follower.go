@@ -232,7 +232,6 @@ func (all followers) judge(w *world) {
 					break
 				}
 			}
-			w.counts.checked("watch", len(part.changes))
 		}
 	}
 }

@@ -31,7 +31,6 @@ func (w *world) acknowledged(index uint64) {
 func (w *world) judgeAge(p *process, asked time.Duration, a wire.Answer) {
 	if ms, err := strconv.Atoi(a.Header.Get("X-Kgs-Age")); err == nil {
 		w.judgeAgeAt(p, asked, time.Duration(ms+1)*time.Millisecond) // the header is rounded down
-		w.counts.checked("age", 1)
 	}
 	// An age may be wrong for a moment only, when no client happens to ask that node.
 	for _, p := range w.alive() {

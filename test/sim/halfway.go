@@ -82,7 +82,6 @@ func (w *world) judgeSuccession(old *process) {
 	succeeded := func() bool {
 		return slices.ContainsFunc(w.leaders(), func(p *process) bool { return p != old })
 	}
-	w.counts.checked("liveness", 2)
 
 	if !await(levelWithin, succeeded) {
 		w.violate("liveness", "all disks are slow, and %s has no successor after %s and %d terms",
@@ -150,7 +149,6 @@ func (n *nemesis) trustStatus() {
 	if why := w.write(backWithin); why != "" {
 		w.violate("status", "one node has failed halfway, %d more could be lost, and no write within %s: %s", len(spare), backWithin, why)
 	}
-	w.counts.checked("status", 1+len(healthy))
 }
 
 // calledHealthy returns the nodes that the status of p calls healthy.

@@ -125,7 +125,6 @@ func (t *intruder) supply(p *process) {
 			continue
 		}
 
-		t.w.counts.checked("tokens", 1)
 		if register(old.text) {
 			t.w.violate("tokens", "%s has registered a token that was revoked at %d", p.name, old.index)
 		}
@@ -145,7 +144,6 @@ func (t *intruder) signIn(p *process) {
 		Ttl:    (50 * 365 * 24 * time.Hour).Milliseconds(),
 	})
 	if err == nil && !p.isDead() {
-		t.w.counts.checked("sessions", 1)
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.valid = append(t.valid, token{id: made.ID, text: made.Text})
@@ -186,7 +184,6 @@ func (t *intruder) use(p *process) {
 	if op := t.link(p, newest); op.Status == http.StatusUnauthorized && t.holds(newest) {
 		t.w.violate("tokens", "%s refuses a valid token", p.name)
 	}
-	t.w.counts.checked("tokens", 1)
 }
 
 // holds: nobody has asked for its revocation.
@@ -208,7 +205,6 @@ func (t *intruder) intrude(p *process) {
 	old := t.revoked[max(0, len(t.revoked)-1-t.random.IntN(3))]
 	what := t.random.IntN(3)
 	t.mu.Unlock()
-	t.w.counts.checked("tokens", 1)
 	switch what {
 	case 0:
 		a := t.w.send(p, wire.Request{

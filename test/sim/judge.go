@@ -48,7 +48,6 @@ func (w *world) recover() (well bool) {
 	}) {
 		w.violate("liveness", "healed, and the cluster does not use the newest commands")
 	}
-	w.counts.checked("liveness", 4)
 	return well
 }
 
@@ -159,7 +158,6 @@ func (w *world) judgeReach() {
 		if !served {
 			w.violate("liveness", "healed, and %s serves no read within %s: %s", p.name, reachWithin, refusal)
 		}
-		w.counts.checked("liveness", 1)
 	}
 }
 
@@ -211,7 +209,6 @@ func (w *world) readLinks() {
 	for _, p := range w.alive() {
 		w.ended.seen.nodes = append(w.ended.seen.nodes, p.member.id)
 		for _, key := range names {
-			w.counts.checked("sweep", 1)
 			op := oracle.Op{Kind: oracle.Redirect, Key: key}
 			a := w.send(p, wire.Encode(op, patience))
 			wire.Decode(&op, a)
@@ -260,7 +257,6 @@ func (w *world) judgeStates() {
 		case digest != want:
 			w.violate("equal states", "%s and %s differ: %x, %x", first, p.member.id, want, digest)
 		}
-		w.counts.checked("equal states", 1)
 	}
 }
 
@@ -276,7 +272,6 @@ func (w *world) judgeClock() {
 		if err != nil || ahead > time.Minute || behind {
 			w.violate("clock", "%s: the replicated clock is %s ahead, %v", p.member.id, ahead, err)
 		}
-		w.counts.checked("clock", 1)
 	}
 }
 
@@ -289,7 +284,6 @@ func (w *world) judgeLogs() {
 	for _, p := range w.alive() {
 		entries := p.disk.Log.UpTo(p.node.Machine().Applied())
 		w.archive.Add(entries)
-		w.counts.checked("equal logs", len(entries))
 	}
 	for _, text := range w.archive.Disagreements() {
 		w.violate("equal logs", "%s", text)
@@ -324,12 +318,7 @@ func (w *world) record(op oracle.Op, p *process, on wire.Occasion, timeout time.
 // the leaders that died can have held (P7).
 func (w *world) judgeCounts() {
 	for _, p := range w.alive() {
-		machine := p.node.Machine()
-		w.accept(oracle.Conserved(machine, w.lossBound()))
-		w.counts.checked("conservation", 1)
-		if row, err := machine.Keyspace(""); err == nil {
-			w.counts.lost(row.Lost, w.lossBound())
-		}
+		w.accept(oracle.Conserved(p.node.Machine(), w.lossBound()))
 	}
 }
 

@@ -68,7 +68,6 @@ func (k *keeper) renewCertificate() {
 	if change(&pb.ChangeCertificates{Holder: k.holder, Change: lock}) != nil || put(k.holder) != nil {
 		return
 	}
-	k.w.counts.checked("certificates", 1)
 	if err := put(old); err == nil {
 		k.w.violate("certificates", "holder %d has stored a certificate after %d took the lock", old, k.holder)
 	} else if errors.Is(err, fsm.ErrCertificatesLocked) &&

@@ -56,12 +56,12 @@ func (w *world) since() *oracle.Recovery {
 }
 
 // judgeHistory looks at what the clients saw and at what was committed. It needs
-// no cluster, and no virtual time. It returns the history with what the log knows.
-func (w *world) judgeHistory() *oracle.History {
+// no cluster, and no virtual time.
+func (w *world) judgeHistory() {
 	history := w.history
 	for _, ended := range w.lives {
 		if history, _ = w.judgeLife(ended, history); history == nil {
-			return w.history
+			return
 		}
 	}
 	last := life{since: w.since(), index: w.ended.index, digest: w.ended.digest}
@@ -72,12 +72,11 @@ func (w *world) judgeHistory() *oracle.History {
 	}
 	history, witnessed := w.judgeLife(last, history)
 	if history == nil {
-		return w.history
+		return
 	}
 	w.accept(oracle.Sweep(witnessed, w.rules(), w.ended.seen.read, w.ended.seen.nodes))
 	w.counts.sum(w.history.Ops())
 	w.judgeFailovers()
-	return witnessed
 }
 
 // judgeLife judges one life. It returns the history as the life's log has it, nil if that is
@@ -108,18 +107,16 @@ func (w *world) judgeLife(l life, history *oracle.History) (known, witnessed *or
 		witnessed = replayed.Resolve(history, rules)
 	}
 	for _, judge := range []struct {
-		name    string
 		history *oracle.History
 		see     func(*oracle.History, oracle.Rules) []oracle.Violation
 	}{
-		{"distinct keys", history, oracle.DistinctKeys},
-		{"distinct keys", history, oracle.DistinctSequences},
-		{"idempotent", history, oracle.Idempotent},
-		{"linearizable", witnessed, oracle.Linearizable},
-		{"local reads", history, oracle.LocalReads},
+		{history, oracle.DistinctKeys},
+		{history, oracle.DistinctSequences},
+		{history, oracle.Idempotent},
+		{witnessed, oracle.Linearizable},
+		{history, oracle.LocalReads},
 	} {
 		w.accept(judge.see(judge.history, rules))
-		w.counts.checked(judge.name, len(history.Ops()))
 	}
 	return known, witnessed
 }
@@ -129,7 +126,6 @@ func (w *world) judgeLife(l life, history *oracle.History) (known, witnessed *or
 func (w *world) replay(l life) *oracle.Replayed {
 	replayed, found := oracle.Replay(l.log, nil)
 	w.accept(found)
-	w.counts.checked("replay", len(l.log))
 	if len(found) > 0 {
 		return nil
 	}

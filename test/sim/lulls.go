@@ -47,7 +47,6 @@ func (n *nemesis) judgeRead(m *member) {
 	}) {
 		n.w.violate("liveness", "nothing is wrong any more, and %s answers no read within %s: %q; %s", m.id, levelWithin, op.Code, n.w.indexes())
 	}
-	n.w.counts.checked("liveness", 1)
 }
 
 // burst sends some writes through a node in quick succession, and does not wait for the answers.

@@ -27,7 +27,6 @@ func (w *world) judgeMembers() {
 		}) {
 			w.violate("membership", "all is well, and by %s %s", p.member.id, why)
 		}
-		w.counts.checked("membership", 1)
 	}
 }
 
@@ -96,7 +95,6 @@ func (w *world) judgeAgreement(about *member) {
 	}) {
 		w.violate("membership", "after %s, %s is a member for %v, and none for %v", levelWithin, about.id, views[true], views[false])
 	}
-	w.counts.checked("membership", 1)
 }
 
 // askRemoval sends one request to remove a member, and judges the answer. The first such request
@@ -126,7 +124,6 @@ func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration)
 			n.w.violate("membership", "%s was removed, and still issues keys: %v", m.id, &op)
 		}
 	}
-	n.w.counts.checked("membership", 1)
 	return a
 }
 

@@ -88,7 +88,7 @@ func TestFaultsInVain(t *testing.T) {
 	if vain := sum.inVain(); len(vain) != 1 || vain[0] != "never" {
 		t.Errorf(`in vain: got %v, want len(vain) = 1 and vain[0] = "never"`, vain)
 	}
-	if n := sum.run.Faults["sometimes"]; n != 1 || len(sum.run.Faults) != 1 {
-		t.Errorf("counted: got %v, want n = 1 and 1 fault", sum.run.Faults)
+	if n := sum.faults["sometimes"]; n != 1 || len(sum.faults) != 1 {
+		t.Errorf("counted: got %v, want n = 1 and 1 fault", sum.faults)
 	}
 }

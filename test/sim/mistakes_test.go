@@ -7,7 +7,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/test/sim/mistakes"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // makeMistakes runs a seed of the profile "mistakes".
@@ -18,28 +17,22 @@ func makeMistakes(t *testing.T, seed uint64, total *total, verbose bool) {
 		check.Allow(t, time.Minute) // a large exclusion takes seconds of CPU time
 		r = mistakes.Run(seed-FirstMistakes, dir, logger)
 	})
-	total.addMistakes(seed, r)
+	total.addMistakes(r)
 	if verbose || len(r.Violations) > 0 {
 		t.Logf("seed %d: profile %s\n%s", seed, Mistakes, strings.Join(r.Trace, "\n"))
 	}
 	for _, v := range r.Violations {
-		t.Errorf("%s: %s\nagain: KGS_SIM_SEED=%d go test ./test/sim", v.Oracle, v.Text, seed)
+		t.Errorf("seed %d violates %s: %s\nagain: KGS_SIM_SEED=%[1]d go test ./test/sim", seed, v.Oracle, v.Text)
 	}
 }
 
-func (t *total) addMistakes(seed uint64, r mistakes.Result) {
+func (t *total) addMistakes(r mistakes.Result) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	sum := &t.run
-	sum.Seeds = append(sum.Seeds, seed)
-	sum.Nodes += r.Machines
-	sum.Virtual += r.Lasted.Seconds()
-	sum.Keys += uint64(r.Keys)
-	sum.Links += uint64(r.Links)
-	for name, n := range r.Mistakes {
-		sum.Faults[name] += n
-	}
-	for _, v := range r.Violations {
-		sum.Violations = append(sum.Violations, report.Violation{Oracle: v.Oracle, Seed: seed, Text: v.Text})
-	}
+
+	t.seeds++
+	t.virtual += r.Lasted
+	t.violations += len(r.Violations)
+	t.keys += r.Keys
+	addCounts(t.faults, r.Mistakes)
 }

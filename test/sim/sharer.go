@@ -195,7 +195,6 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 	sent := time.Now()
 	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Header: header, Timeout: patience})
 	stale := behind && (p.contact.isCutOff() || time.Since(sent) >= patience)
-	s.w.counts.checked("limits", 1)
 	s.links.mu.Lock()
 	defer s.links.mu.Unlock()
 	code := a.Code()
@@ -272,7 +271,6 @@ func (s *sharer) list(p *process) {
 		if was.version%2 == 1 || link.version != was.version || was.isBuried(now) {
 			continue
 		}
-		s.w.counts.checked("lists", 1)
 		if is, ok := listed[link.key]; !ok ||
 			is.URL != link.url ||
 			!is.Expires.Equal(link.expires) ||
@@ -327,7 +325,6 @@ func (l *sharedLinks) judge(w *world) {
 				w.violate("visits", "%s counts %d visits of %s, and there were %d to %d", p.name, stats.Visits, link.key, owed, link.asked)
 				return
 			}
-			w.counts.checked("visits", stats.Visits)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"runtime"
@@ -16,8 +15,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/oracle"
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -50,10 +47,8 @@ func TestSim(t *testing.T) {
 					return
 				}
 				w := simulate(t, newPlan(seed, seedLength))
-				witnessed := w.judgeHistory()
-				if total.add(w) {
-					show(t, witnessed, w.rules())
-				}
+				w.judgeHistory()
+				total.add(w)
 				w.tell(t, verbose)
 			})
 		}
@@ -61,9 +56,6 @@ func TestSim(t *testing.T) {
 	t.Log(total)
 	for _, class := range total.inVain() {
 		t.Errorf("%s: tried %d times, and never with an effect: this test has shown nothing of it", class, total.vain[class])
-	}
-	if err := report.Save("sim", total.result()); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -123,7 +115,7 @@ func (w *world) tell(t *testing.T, verbose bool) {
 			t.Errorf("and %d more", len(w.violations)-i)
 			break
 		}
-		t.Errorf("%s: %s", v.oracle, v.text)
+		t.Errorf("seed %d violates %s: %s", w.plan.seed, v.oracle, v.text)
 	}
 	if len(w.violations) > 0 {
 		t.Logf("again: KGS_SIM_SEED=%d go test ./test/sim", w.plan.seed)
@@ -151,53 +143,43 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// show saves Porcupine's page about one key, for the report.
-func show(t *testing.T, h *oracle.History, rules oracle.Rules) {
-	err := report.SavePage("simulation", func(w io.Writer) error { return oracle.Visualize(h, rules, "", w) })
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 // total is the sum of all seeds.
 type total struct {
-	mu     sync.Mutex
-	run    report.Run
-	vain   map[string]int // faults without an effect
-	worlds int
+	mu sync.Mutex
+	tally
+	started    time.Time
+	seeds      int
+	virtual    time.Duration
+	violations int
 }
 
-func newTotal() *total {
-	run := newCounts().run
-	run.Part, run.Started = "sim", time.Now()
-	return &total{run: run, vain: map[string]int{}}
-}
+func newTotal() *total { return &total{tally: newTally(), started: time.Now()} }
 
-// add reports whether it is the first world.
-func (t *total) add(w *world) bool {
+func (t *total) add(w *world) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	sum, one := &t.run, &w.counts.run
-	sum.Seeds = append(sum.Seeds, w.plan.seed)
-	sum.Nodes += len(w.members)
-	sum.Virtual += w.plan.length.Seconds()
-	sum.Deaths += one.Deaths
-	sum.Keys += one.Keys
-	sum.Links += one.Links
-	sum.LostKeys += one.LostKeys
-	sum.LostBound += one.LostBound
-	sum.Recoveries = append(sum.Recoveries, one.Recoveries...)
-	sum.Transfers = append(sum.Transfers, one.Transfers...)
-	for _, pair := range [][2]map[string]int{{sum.Operations, one.Operations}, {sum.Outcomes, one.Outcomes}, {sum.Faults, one.Faults}, {sum.Checks, one.Checks}, {t.vain, w.counts.vain}} {
-		for name, n := range pair[1] {
-			pair[0][name] += n
-		}
+
+	t.seeds++
+	t.virtual += w.plan.length
+	t.violations += len(w.violations)
+	t.leaderDeaths += w.counts.leaderDeaths
+	t.keys += w.counts.keys
+	addCounts(t.faults, w.counts.faults)
+	addCounts(t.vain, w.counts.vain)
+	addCounts(t.outcomes, w.counts.outcomes)
+}
+
+func addCounts(sum, counts map[string]int) {
+	for name, n := range counts {
+		sum[name] += n
 	}
-	for _, v := range w.violations {
-		sum.Violations = append(sum.Violations, report.Violation{Oracle: v.oracle, Seed: w.plan.seed, Text: v.text})
+}
+
+func sumOf(counts map[string]int) (sum int) {
+	for _, n := range counts {
+		sum += n
 	}
-	t.worlds++
-	return t.worlds == 1
+	return sum
 }
 
 // enoughTries of a fault have an effect at least once.
@@ -206,35 +188,18 @@ const enoughTries = 20
 // inVain are the faults that were tried often enough, and had no effect.
 func (t *total) inVain() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.vain)), func(class string) bool {
-		return t.vain[class] < enoughTries || t.run.Faults[class] > 0
+		return t.vain[class] < enoughTries || t.faults[class] > 0
 	})
 }
 
 func (t *total) failed() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.run.Violations) > 0
-}
-
-func (t *total) result() report.Run {
-	t.run.Seconds = time.Since(t.run.Started).Seconds()
-	return t.run
+	return t.violations > 0
 }
 
 func (t *total) String() string {
-	operations := 0
-	for _, n := range t.run.Operations {
-		operations += n
-	}
-	faults := 0
-	for _, n := range t.run.Faults {
-		faults += n
-	}
-	vain := 0
-	for _, n := range t.vain {
-		vain += n
-	}
 	return fmt.Sprintf("%d seeds, %.0f virtual seconds in %.0f: %d faults, %d of them the death of a leader, and %d without an effect; %d requests (%d ok, %d refused, %d unknown); %d keys; %d violations",
-		len(t.run.Seeds), t.run.Virtual, time.Since(t.run.Started).Seconds(), faults, t.run.Deaths, vain, operations,
-		t.run.Outcomes["ok"], t.run.Outcomes["refused"], t.run.Outcomes["unknown"], t.run.Keys, len(t.run.Violations))
+		t.seeds, t.virtual.Seconds(), time.Since(t.started).Seconds(), sumOf(t.faults), t.leaderDeaths, sumOf(t.vain), sumOf(t.outcomes),
+		t.outcomes["ok"], t.outcomes["refused"], t.outcomes["unknown"], t.keys, t.violations)
 }

@@ -118,7 +118,6 @@ func (v *printer) print(keys []string) {
 		}
 		v.printed[key] = true
 	}
-	v.w.counts.checked("distinct keys", len(keys))
 }
 
 // maxSeasons limits the key spaces of a retirer.
@@ -200,5 +199,4 @@ func (r *retirer) judge(take oracle.Op, retired bool) {
 	if !retired && take.Code == "keyspace_retired" {
 		r.w.violate("key spaces", "%s is in use again, and refuses: %v", r.space(), take)
 	}
-	r.w.counts.checked("key spaces", 1)
 }

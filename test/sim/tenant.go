@@ -59,7 +59,6 @@ func (t *tenant) run(stop <-chan struct{}) {
 
 func (t *tenant) work(p *process) {
 	t.number++
-	t.w.counts.checked("tokens", 1)
 	n := t.random.IntN(24)
 	switch left := t.now.expires.Sub(t.w.today()); {
 	case t.now.text == "" || left < -time.Hour || n == 0:

@@ -77,6 +77,9 @@ func (c forShop) Send(node int, r wire.Request) wire.Answer {
 	return wire.Answer{}
 }
 
+// Checked does nothing: only the chaos tests log how much they have checked.
+func (forShop) Checked(string, int) {}
+
 // forDomains implements domains.LossyCluster.
 type forDomains struct{ w *world }
 
@@ -118,4 +121,3 @@ func (c forDomains) AwaitDelivery(within time.Duration) bool {
 }
 
 func (c forDomains) Violate(oracle, format string, args ...any) { c.w.violate(oracle, format, args...) }
-func (c forDomains) Checked(oracle string, n int)               { c.w.counts.checked(oracle, n) }

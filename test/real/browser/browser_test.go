@@ -1,7 +1,7 @@
 // Package browser tests the page at /ui/ in a real browser with real processes, at the widths of
 // a phone and of a desktop.
 //
-// Each view must fit 360 and 1,280 pixels, work with the keyboard, and pass axe. KGS_REPORT_DIR saves screenshots.
+// Each view must fit 360 and 1,280 pixels, work with the keyboard, and pass axe. KGS_TEST_SCREENSHOTS saves screenshots.
 package browser
 
 import (
@@ -239,10 +239,10 @@ func (p *page) fits() {
 	}
 }
 
-// shoot saves a screenshot if KGS_REPORT_DIR is set.
+// shoot saves a screenshot if KGS_TEST_SCREENSHOTS is set.
 func (p *page) shoot(name string) {
 	p.t.Helper()
-	dir := os.Getenv("KGS_REPORT_DIR")
+	dir := os.Getenv("KGS_TEST_SCREENSHOTS")
 	if dir == "" {
 		return
 	}

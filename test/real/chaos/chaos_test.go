@@ -27,7 +27,7 @@ func TestChaos(t *testing.T) {
 	if s.seed%4 == 0 && s.duration >= 20*time.Second {
 		nodes = 5
 	}
-	r := start(t, "chaos", s, nodes)
+	r := start(t, s, nodes)
 	r.disturb()
 	r.finish()
 }
@@ -43,7 +43,7 @@ func TestP1P3P9_LeaderKills(t *testing.T) {
 			t.Fatalf("KGS_CHAOS_KILLS: %v", err)
 		}
 	}
-	r := start(t, "kills", newSettings(t, time.Minute), 3)
+	r := start(t, newSettings(t, time.Minute), 3)
 	r.load.slow.Store(true)
 	for range kills {
 		r.strike(fault{class: "kill -9 of the leader", strike: killLeader})
@@ -55,7 +55,7 @@ func TestP1P3P9_LeaderKills(t *testing.T) {
 // TestP7_GracefulMovesLoseNoKey moves leadership under load in every way that an admin can.
 func TestP7_GracefulMovesLoseNoKey(t *testing.T) {
 	t.Parallel()
-	r := start(t, "", newSettings(t, time.Minute), 3)
+	r := start(t, newSettings(t, time.Minute), 3)
 	check.AwaitTrue(t, "leadership is transferred", func() bool { // raft gives up if the machine stalls
 		r.strike(fault{class: "transfer", strike: transfer})
 		return r.graceful > 0

@@ -78,7 +78,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 			defer server.Close()
 			node := &proc.Node{ID: "n1", URL: server.URL}
 			r := &run{
-				judge:   newJudge(1),
+				judge:   newJudge(),
 				history: &history{began: time.Now()},
 				cluster: &proc.Cluster{Nodes: []*proc.Node{node}},
 			}

@@ -5,23 +5,20 @@ import (
 	"sync"
 
 	"github.com/kgs-cluster/kgs/test/support/oracle"
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // judge collects the checks and violations of all oracles. It may be used from any goroutine.
 type judge struct {
-	runSeed uint64
-
 	mu         sync.Mutex
 	checks     map[string]int
-	violations []report.Violation
+	violations []oracle.Violation
 }
 
 // maxViolations is the number of violations that are kept. The first ones are the most useful.
 const maxViolations = 50
 
-func newJudge(seed uint64) *judge {
-	return &judge{runSeed: seed, checks: map[string]int{}}
+func newJudge() *judge {
+	return &judge{checks: map[string]int{}}
 }
 
 // checked counts n checks of an oracle.
@@ -32,15 +29,11 @@ func (j *judge) checked(oracle string, n int) {
 }
 
 // violatef records that a guarantee was violated.
-func (j *judge) violatef(oracle, format string, args ...any) {
+func (j *judge) violatef(name, format string, args ...any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.violations) < maxViolations {
-		j.violations = append(j.violations, report.Violation{
-			Oracle: oracle,
-			Seed:   j.runSeed,
-			Text:   fmt.Sprintf(format, args...),
-		})
+		j.violations = append(j.violations, oracle.Violation{Oracle: name, Text: fmt.Sprintf(format, args...)})
 	}
 }
 
@@ -51,8 +44,8 @@ func (j *judge) accept(found []oracle.Violation) {
 	}
 }
 
-func (j *judge) found() []report.Violation {
+func (j *judge) found() []oracle.Violation {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return append([]report.Violation{}, j.violations...)
+	return append([]oracle.Violation{}, j.violations...)
 }

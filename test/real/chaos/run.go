@@ -3,7 +3,6 @@ package chaos
 import (
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/proc"
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // bufferMax is the maximum number of keys in a leader's buffer, and therefore of those lost with it. The
@@ -27,7 +25,6 @@ type run struct {
 	*judge
 	settings
 	tb        testing.TB
-	name      string // name of the result; "" if it is not saved
 	random    *rand.Rand
 	began     time.Time
 	cluster   *proc.Cluster
@@ -62,29 +59,26 @@ type run struct {
 	lostBound  uint64
 }
 
-// start starts a cluster and its clients. The result is saved at the end of the test, even if it fails.
-func start(tb testing.TB, name string, s settings, nodes int) *run {
+// start starts a cluster and its clients. The result is logged at the end of the test, even if it fails.
+func start(tb testing.TB, s settings, nodes int) *run {
 	tb.Helper()
-	return startOf(tb, name, s, nodes, "")
+	return startOf(tb, s, nodes, "")
 }
 
 // startOf is start for nodes with another binary.
-func startOf(tb testing.TB, name string, s settings, nodes int, binary string) *run {
+func startOf(tb testing.TB, s settings, nodes int, binary string) *run {
 	tb.Helper()
 	r := &run{
-		judge:      newJudge(s.seed),
-		settings:   s,
-		tb:         tb,
-		name:       name,
-		random:     rand.New(rand.NewPCG(s.seed, 0)),
-		began:      time.Now(),
-		newest:     nodes,
-		recoveries: []float64{},
-		transfers:  []float64{},
-		struck:     map[string]int{},
-		skipped:    map[string]string{},
-		healing:    map[string][]float64{},
-		usage:      map[string]float64{},
+		judge:    newJudge(),
+		settings: s,
+		tb:       tb,
+		random:   rand.New(rand.NewPCG(s.seed, 0)),
+		began:    time.Now(),
+		newest:   nodes,
+		struck:   map[string]int{},
+		skipped:  map[string]string{},
+		healing:  map[string][]float64{},
+		usage:    map[string]float64{},
 	}
 	r.history = &history{began: r.began}
 	r.load = newLoad(r.judge, r.history, s.seed)
@@ -134,71 +128,34 @@ func (r *run) finish() {
 	r.logf("all checks are done")
 }
 
-// conclude judges the history and saves the result. If there are violations, the test fails.
+// conclude judges the history and logs the result. If there are violations, the test fails.
 func (r *run) conclude() {
 	r.load.stop()
 	r.probes.Wait()
 	r.judgeHistory()
-	found := r.found()
-	if r.tb.Failed() && len(found) == 0 {
+	if r.tb.Failed() && len(r.found()) == 0 {
 		r.violatef("the run", "it ended early: see the log of the test")
-		found = r.found()
 	}
-	keys, links := r.history.counts()
-	result := report.Run{
-		Part:       r.name,
-		Version:    version(),
-		Started:    r.began,
-		Seconds:    time.Since(r.began).Seconds(),
-		Seeds:      []uint64{r.seed},
-		Nodes:      r.newest,
-		Operations: r.load.counts,
-		Outcomes:   r.load.outcomes,
-		Faults:     r.struck,
-		Deaths:     r.deaths,
-		Skipped:    r.skipped,
-		Recoveries: r.recoveries,
-		Transfers:  r.transfers,
-		Healing:    r.healing,
-		Keys:       uint64(keys),
-		Links:      uint64(links),
-		LostKeys:   r.lost,
-		LostBound:  r.lostBound,
-		Checks:     r.checks,
-		Violations: found,
-	}
-	if r.name != "" {
-		if err := report.Save(r.name, result); err != nil {
-			r.tb.Errorf("save the result: %v", err)
-		}
-	}
-	r.tell(result)
+	r.tell()
 }
 
 // tell writes the result to the test's log.
-func (r *run) tell(result report.Run) {
-	for _, v := range result.Violations {
+func (r *run) tell() {
+	for _, v := range r.found() {
 		r.tb.Errorf("%s: %s", v.Oracle, v.Text)
 	}
+
+	keys, links := r.history.counts()
 	r.tb.Logf("KGS_CHAOS_SEED=%d; the faults:\n%s", r.seed, strings.Join(r.schedule, "\n"))
-	r.tb.Logf("faults: %v; skipped: %v", result.Faults, result.Skipped)
-	r.tb.Logf("requests: %v; outcomes: %v", result.Operations, result.Outcomes)
-	r.tb.Logf("%d keys and %d links; %d keys lost, at most %d allowed; checks: %v", result.Keys, result.Links, result.LostKeys, result.LostBound, result.Checks)
-	r.tb.Logf("ms from killing the leader to the next write: %s; ms for a transfer: %s", spread(result.Recoveries), spread(result.Transfers))
+	r.tb.Logf("faults: %v; skipped: %v", r.struck, r.skipped)
+	r.tb.Logf("requests: %v; outcomes: %v", r.load.counts, r.load.outcomes)
+	r.tb.Logf("%d keys and %d links; %d keys lost, at most %d allowed; checks: %v", keys, links, r.lost, r.lostBound, r.checks)
+	r.tb.Logf("ms from killing the leader to the next write: %s; ms for a transfer: %s", spread(r.recoveries), spread(r.transfers))
 	r.tb.Logf("%d of %d faults that did not concern the leader were followed by an election", r.needless, r.calm)
 	r.tb.Logf("highest resource usage of a node at the end: %v", r.usage)
 	for what, times := range r.healing {
 		r.tb.Logf("recovery times in ms, %s: %s", what, spread(times))
 	}
-}
-
-// version returns the version of the tested code.
-func version() string {
-	out, err := exec.Command("git", "describe", "--tags", "--always", "--dirty").Output()
-	if err != nil {
-		return "unknown"
-	}
-	return strings.TrimSpace(string(out))
 }
 
 // logf adds a line to the schedule.

@@ -129,7 +129,6 @@ func (a *Archivist) receive(keys ...string) {
 		}
 		a.given[key] = true
 	}
-	a.cluster.Checked("distinct keys", len(keys))
 }
 
 func (a *Archivist) create() {
@@ -172,7 +171,6 @@ func (a *Archivist) putBack(link archivedLink) {
 		a.cluster.Violate("restored links", "%+v cannot be put back: %s", link, refusal.Detail)
 	}
 
-	a.cluster.Checked("restored links", 1)
 	if answer.Status == http.StatusCreated {
 		a.trySecondLink(link, recoveries)
 	}

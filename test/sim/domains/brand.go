@@ -129,7 +129,6 @@ func (b *Brand) issue(keys ...string) {
 		}
 		b.issued[key] = true
 	}
-	b.cluster.Checked("distinct keys", len(keys))
 }
 
 // create returns the link if it was acknowledged, and has it followed at once through any node.
@@ -166,7 +165,6 @@ func (b *Brand) reuse(p *Node, link *brandLink) {
 	if b.create(p, otherDomain(link.domain), op) != nil && !link.alias {
 		b.cluster.Violate("domains", "%s has a link in %s, and got a second one", link.key, link.domain)
 	}
-	b.cluster.Checked("domains", 1)
 }
 
 func (b *Brand) delete(p *Node, link *brandLink) {
@@ -197,7 +195,6 @@ func (b *Brand) follow(p *Node, link *brandLink) {
 		a.Code() == "link_not_found" && !link.doubtful {
 		b.cluster.Violate("domains", "%s answers a visitor in %q with %d %s, and acknowledged was %+v", p.Name, language, a.Status, got, *link)
 	}
-	b.cluster.Checked("domains", 1)
 }
 
 // Judge follows all links through all nodes. A redirect may be stale, so it reads the deleted ones linearizably.

@@ -23,8 +23,6 @@ type Cluster interface {
 	AwaitDelivery(within time.Duration) bool
 	// Violate reports a broken promise.
 	Violate(oracle, format string, args ...any)
-	// Checked counts n checks of an oracle.
-	Checked(oracle string, n int)
 }
 
 // Node is the front end of one process.

@@ -84,7 +84,6 @@ func (e *Editor) expect(method, path string, body, want fields) fields {
 	if !decided(a) {
 		return nil
 	}
-	e.cluster.Checked("conditions", 1)
 	got := fields{}
 	a.Decode(&got) // a deletion has no body
 	if name := got.differ(want); name != "" || want["code"] == nil && a.Status/100 != 2 {

@@ -100,7 +100,6 @@ func (e *Editor) visit(key string, values fields) bool {
 	} else if values["password_hash"] == passwordHash {
 		want = refusal("password_required")
 	}
-	e.cluster.Checked("conditions", 1)
 	if got.differ(want) != "" {
 		e.cluster.Violate("conditions", "%s answers a visitor of the link %s with %s; want %s", e.at.Name, toJSON(values), toJSON(got), toJSON(want))
 	}

@@ -112,7 +112,6 @@ func (r *Receiver) process(e event) {
 		}
 		r.events[e.Webhook] = append(seen, e)
 	}
-	r.cluster.Checked("webhooks", 1)
 }
 
 // judge sees that a webhook for one domain has told of each acknowledged change there, and of no other domain. It

@@ -15,13 +15,12 @@ import (
 
 // Result is what happened in a run.
 type Result struct {
-	Trace       []string
-	Violations  []Violation    // at most one
-	Mistakes    map[string]int // how often each was made
-	Last        string         // the mistake that was made last
-	Machines    int
-	Keys, Links int
-	Lasted      time.Duration
+	Trace      []string
+	Violations []Violation    // at most one
+	Mistakes   map[string]int // how often each was made
+	Last       string         // the mistake that was made last
+	Keys       int
+	Lasted     time.Duration
 }
 
 // Violation is a broken promise.
@@ -49,7 +48,7 @@ func Run(seed uint64, tempDir string, log func(machine string) hclog.Logger) Res
 	}
 	a.work(seed)
 
-	w.result.Machines, w.result.Lasted = len(w.machines), time.Since(w.began)
+	w.result.Lasted = time.Since(w.began)
 	w.kill(w.machines...)
 	stop()
 	w.tasks.Wait()

@@ -59,7 +59,6 @@ func (w *world) createLink(p *process, node *cluster.Node) error {
 	if p.alive.Err() == nil {
 		w.issued(p.machine, node, o.Key)
 		w.booksOf(p.machine).links[o.Key] = link{url, o.Index, p.machine}
-		w.result.Links++
 	}
 	return p.alive.Err()
 }

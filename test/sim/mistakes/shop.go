@@ -152,7 +152,6 @@ func (c call) link(op *pb.CreateLink) {
 			c.issued(c.machine, c.node, outcome.Key)
 		}
 		b.links[outcome.Key] = link{url, outcome.Index, c.machine}
-		c.result.Links++
 	})
 }
 

@@ -13,8 +13,6 @@ const (
 	deleted               // named one
 )
 
-var phases = [...]string{"free", "leased", "returned", "bound", "deleted"}
-
 // keyState is the sequential model of one name.
 type keyState struct {
 	phase   phase
@@ -42,13 +40,6 @@ type step struct {
 	*effect
 	lower      int
 	quarantine time.Duration
-}
-
-func (s keyState) String() string {
-	if s.phase == bound {
-		return "bound to " + s.url
-	}
-	return phases[s.phase]
 }
 
 func (s keyState) binds(alias bool, url string) keyState {

@@ -1,9 +1,7 @@
 package oracle
 
 import (
-	"bytes"
 	"fmt"
-	"strings"
 	"testing"
 )
 
@@ -163,20 +161,4 @@ func TestUndecided(t *testing.T) {
 	short := rules
 	short.Budget = ms
 	expect(t, Linearizable(h, short), "undecided")
-}
-
-func TestVisualize(t *testing.T) {
-	h := history(alias(0, 1, "few", "u"), missing(get(2, 3, "few-refused", "")), missing(get(2, 3, "few-refused", "")), missing(get(2, 3, "few-refused", "")), alias(0, 1, "most", "u"), get(2, 3, "most", "https://seen.example"), take(0, 1, "r", "only-taken"))
-	var page bytes.Buffer
-	if err := Visualize(h, rules, "", &page); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"<html", "https://seen.example", "bound to u"} {
-		if !strings.Contains(page.String(), want) {
-			t.Errorf("the page lacks %q", want)
-		}
-	}
-	if err := Visualize(h, rules, "only-taken", &page); err == nil {
-		t.Error("a page about nothing")
-	}
 }

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // controls are trials without a bug, each run once.
@@ -89,9 +87,18 @@ const (
 	stuckTimes = 4
 )
 
+// verdict is what the trials of a bug have shown.
+type verdict struct {
+	caught  bool
+	by      string  // the oracle or test that detected the bug
+	seed    string  // in which it did
+	runs    int     // with the bug; in a suite with seeds, each is one seed
+	seconds float64 // of those runs, without the build
+}
+
 // try plants the bug and runs the trials until one catches it, or the time is up.
-func (b bug) try(trials []trial, limit time.Duration, c *controls) (report.Mutant, error) {
-	m := report.Mutant{Name: b.name, Bug: b.words}
+func (b bug) try(trials []trial, limit time.Duration, c *controls) (verdict, error) {
+	var m verdict
 	dir, err := os.MkdirTemp("", "kgs-mutant-")
 	if err != nil {
 		return m, err
@@ -107,20 +114,18 @@ func (b bug) try(trials []trial, limit time.Duration, c *controls) (report.Mutan
 				return m, err
 			}
 		}
-		if m.Seconds >= limit.Seconds() {
+		if m.seconds >= limit.Seconds() {
 			break
 		}
 		o, err := t.start(p)
-		m.Trials += max(o.seeds, 1)
-		m.Seconds += o.seconds
+		m.runs += max(o.seeds, 1)
+		m.seconds += o.seconds
 		if err != nil {
 			return m, err
 		}
-		if m.Caught, err = c.confirm(t, o); m.Caught || err != nil {
-			m.By = o.by
-			m.Seed = o.seed
-			m.Deaths = o.deaths
-			m.Violation = o.text
+		if m.caught, err = c.confirm(t, o); m.caught || err != nil {
+			m.by = o.by
+			m.seed = o.seed
 			return m, err
 		}
 	}

@@ -9,8 +9,7 @@
 // A bug counts as caught only if the same run passes without it. The working tree is not
 // changed: the go command gets the changed files as an overlay.
 //
-// The make targets mutants, mutants-sim, mutants-swarm and mutants-callers pass ARGS on, and make report shows each
-// bug's seed and violation.
+// make mutants passes ARGS on.
 //
 // A test that was written for a bug says little about other bugs. So -sim tries each bug with the simulation alone,
 // for up to 250 seeds (-tries) or 10 minutes, and fails if the simulation detects fewer than nine in ten. The list
@@ -37,8 +36,6 @@ import (
 	"os"
 	"slices"
 	"time"
-
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 func main() {
@@ -62,19 +59,19 @@ func main() {
 	var err error
 	switch {
 	case *swarm:
-		err = run("mutants-swarm", forSwarm(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
+		err = run(forSwarm(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
 			return []trial{{pkg: swarmPackage, run: swarmTest, from: *skip, seeds: *seeds - *skip, limit: swarmLimit}}
 		})
 	case *callers:
-		err = run("mutants-callers", forCallers(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
+		err = run(forCallers(flag.Args()), flag.Args(), 1, testLimit, func(bug) []trial {
 			return []trial{{pkg: callersPackage, run: callersTest, from: *skip, seeds: *seeds - *skip, limit: swarmLimit}}
 		})
 	case *sim:
-		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {
+		err = run(slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {
 			return simulated(b, *seeds)[*skip:min(*seeds, *tries)]
 		})
 	default:
-		err = run("mutants", slices.Concat(bugs, repairs, clients), flag.Args(), 1, testLimit, named)
+		err = run(slices.Concat(bugs, repairs, clients), flag.Args(), 1, testLimit, named)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
@@ -85,8 +82,8 @@ func main() {
 // enough of the bugs must be caught by the simulation.
 const enough = 0.9
 
-// run tries the bugs, or those that are named, and saves what comes of it.
-func run(part string, bugs []bug, names []string, least float64, limit time.Duration, trials func(bug) []trial) error {
+// run tries the bugs, or those that are named, and prints what comes of it.
+func run(bugs []bug, names []string, least float64, limit time.Duration, trials func(bug) []trial) error {
 	controls, err := newControls()
 	if err != nil {
 		return err
@@ -103,8 +100,7 @@ func run(part string, bugs []bug, names []string, least float64, limit time.Dura
 		fmt.Fprintln(os.Stderr, "mutants: each bug gets a build of its own:", err)
 	}
 
-	var results []report.Mutant
-	caught := 0
+	var tried, caught int
 	fmt.Println("| bug | what is wrong | caught by | seed | runs | seconds |\n|---|---|---|---|---|---|")
 	for _, b := range bugs {
 		if len(names) > 0 && !slices.Contains(names, b.name) {
@@ -113,21 +109,18 @@ func run(part string, bugs []bug, names []string, least float64, limit time.Dura
 		m, err := b.try(trials(b), limit, controls)
 		by := "**nothing**"
 		if err != nil {
-			by, m.Caught = err.Error(), false
+			by, m.caught = err.Error(), false
 		}
-		if m.Caught {
+		if m.caught {
 			caught++
-			by = m.By
+			by = m.by
 		}
-		fmt.Printf("| %s | %s | %s | %s | %d | %.0f |\n", m.Name, m.Bug, by, m.Seed, m.Trials, m.Seconds)
-		results = append(results, m)
-		if err := report.Save(part, results); err != nil { // a long run may be interrupted
-			return err
-		}
+		fmt.Printf("| %s | %s | %s | %s | %d | %.0f |\n", b.name, b.words, by, m.seed, m.runs, m.seconds)
+		tried++
 	}
-	fmt.Printf("\n%d of %d bugs were caught\n", caught, len(results))
-	if float64(caught) < least*float64(len(results)) {
-		return fmt.Errorf("%d bugs were not caught", len(results)-caught)
+	fmt.Printf("\n%d of %d bugs were caught\n", caught, tried)
+	if float64(caught) < least*float64(tried) {
+		return fmt.Errorf("%d bugs were not caught", tried-caught)
 	}
 	return nil
 }

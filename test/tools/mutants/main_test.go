@@ -40,10 +40,11 @@ func TestWhatATrialHasShown(t *testing.T) {
 		{"=== CONT  TestSim/seeds/32\n=== CONT  TestSim/seeds/102\npanic: test timed out after 2m50s\n	running tests:\n		TestSim (2m50s)\n		TestSim/seeds/102 (1s)\n		TestSim/seeds/32 (1m8s)\n\ngoroutine 1 [running]:\n",
 			outcome{by: "TestSim does not end", seed: "32", stuck: 68 * time.Second}},
 		{"=== CONT  TestSim/seeds/7\npanic: index out of range\n", outcome{by: "panic: index out of range", seed: "7"}},
+		{"    sim_test.go:9: seed 3 violates distinct keys: abc came twice\n=== CONT  TestSim/seeds/4\n", outcome{by: "distinct keys", seed: "3"}},
 		{"=== RUN   TestTokens\n    tokens_test.go:1: no\n--- FAIL: TestTokens (0.00s)\nFAIL\n", outcome{by: "TestTokens"}},
 	} {
 		var got outcome
-		got.read(t.TempDir(), []byte(c.out))
+		got.read([]byte(c.out))
 		if got != c.want {
 			t.Errorf("%+v, not %+v, from\n%s", got, c.want, c.out)
 		}
@@ -57,11 +58,11 @@ func TestWhatTheSwarmHasShown(t *testing.T) {
 		want outcome
 	}{
 		{begun + "    swarm_test.go:75: seed 41 violates one leader: n1 leads in term 3: so did n2\n",
-			outcome{by: "one leader", text: "n1 leads in term 3: so did n2", seed: "41", seeds: 2}},
+			outcome{by: "one leader", seed: "41", seeds: 2}},
 		{begun + "panic: index out of range\n", outcome{by: "panic: index out of range", seed: "41", seeds: 2}},
 	} {
 		got := outcome{failed: true}
-		got.read(t.TempDir(), []byte(c.out))
+		got.read([]byte(c.out))
 		got.readSwarm([]byte(c.out))
 
 		c.want.failed = true

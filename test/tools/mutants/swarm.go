@@ -32,12 +32,9 @@ func (t trial) swarmSettings() []string {
 	}
 }
 
-var (
-	swarmBegun     = regexp.MustCompile(`(?m)^=== RUN +Test(?:Swarm|Callers)/(\d+)`)
-	swarmViolation = regexp.MustCompile(`(?m): seed \d+ violates ([^:]+): (.*)$`)
-)
+var swarmBegun = regexp.MustCompile(`(?m)^=== RUN +Test(?:Swarm|Callers)/(\d+)`)
 
-// readSwarm finds out how many seeds have run, and which check has failed in the last one. The callers' suite
+// readSwarm finds out how many seeds have run, and which of them has failed. The callers' suite
 // reports like the swarm.
 func (o *outcome) readSwarm(out []byte) {
 	begun := swarmBegun.FindAllSubmatch(out, -1)
@@ -47,8 +44,4 @@ func (o *outcome) readSwarm(out []byte) {
 	}
 
 	o.seed = string(begun[len(begun)-1][1])
-	if found := swarmViolation.FindSubmatch(out); found != nil {
-		o.by = string(found[1])
-		o.text = string(found[2])
-	}
 }

@@ -2,18 +2,15 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/sim"
-	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // simulation is the package that runs by seeds.
@@ -72,10 +69,8 @@ func simulated(b bug, seeds int) []trial {
 type outcome struct {
 	failed  bool
 	by      string        // the oracle that found a violation, or the test that failed
-	text    string        // of the violation
 	seed    string        // in which the simulation found it
 	seeds   int           // that the swarm has run
-	deaths  int           // of leaders in the simulation until then
 	stuck   time.Duration // how long the test that did not end had been running
 	seconds float64
 }
@@ -89,14 +84,9 @@ type program struct {
 
 // start runs the trial.
 func (t trial) start(p program) (outcome, error) {
-	dir, err := os.MkdirTemp("", "kgs-trial-")
-	if err != nil {
-		return outcome{}, err
-	}
-	defer os.RemoveAll(dir)
 	cmd := exec.Command(p.binary, "-test.v", "-test.run", t.run, "-test.timeout", t.limit.String())
 	cmd.Dir = t.pkg
-	cmd.Env = append(os.Environ(), "KGS_REPORT_DIR="+dir, "KGS_SIM_STOP=1", "KGS_SIM_FROM=", "KGS_SIM_PROFILE="+t.profile,
+	cmd.Env = append(os.Environ(), "KGS_SIM_STOP=1", "KGS_SIM_FROM=", "KGS_SIM_PROFILE="+t.profile,
 		"KGS_SIM_SEEDS="+strconv.Itoa(t.seeds), "KGS_SIM_SEED="+t.seed, switchVariable+"="+p.bug)
 	cmd.Env = append(cmd.Env, t.swarmSettings()...)
 	cmd.Env = append(cmd.Env, t.callersSettings()...)
@@ -112,7 +102,7 @@ func (t trial) start(p program) (outcome, error) {
 		return o, err
 	}
 	if o.failed {
-		o.read(dir, out)
+		o.read(out)
 	}
 	if t.pkg == swarmPackage || t.pkg == callersPackage {
 		o.readSwarm(out)
@@ -121,20 +111,18 @@ func (t trial) start(p program) (outcome, error) {
 }
 
 var (
-	failure  = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)|^(?:panic|fatal error): (.*)`)
-	timedOut = regexp.MustCompile(`(?m)^panic: test timed out after .*\n\s*running tests:\n((?:\s+\S+ \(\S+\)\n)+)`)
-	stillOn  = regexp.MustCompile(`(\S+) \((\S+)\)`)
-	begun    = regexp.MustCompile(`(?m)^=== CONT +TestSim/seeds/(\d+)$`)
+	violation = regexp.MustCompile(`: seed (\d+) violates ([^:]+): `)
+	failure   = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)|^(?:panic|fatal error): (.*)`)
+	timedOut  = regexp.MustCompile(`(?m)^panic: test timed out after .*\n\s*running tests:\n((?:\s+\S+ \(\S+\)\n)+)`)
+	stillOn   = regexp.MustCompile(`(\S+) \((\S+)\)`)
+	begun     = regexp.MustCompile(`(?m)^=== CONT +TestSim/seeds/(\d+)$`)
 )
 
 // read finds out what has failed.
-func (o *outcome) read(dir string, out []byte) {
-	var run report.Run
-	if data, err := os.ReadFile(filepath.Join(dir, "sim.json")); err == nil &&
-		json.Unmarshal(data, &run) == nil &&
-		len(run.Violations) > 0 {
-		o.by, o.seed, o.deaths = run.Violations[0].Oracle, strconv.FormatUint(run.Violations[0].Seed, 10), run.Deaths
-		o.text = run.Violations[0].Text
+func (o *outcome) read(out []byte) {
+	if found := violation.FindSubmatch(out); found != nil {
+		o.seed = string(found[1])
+		o.by = string(found[2])
 		return
 	}
 	if last := begun.FindAllSubmatch(out, -1); last != nil {
