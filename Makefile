@@ -5,9 +5,7 @@ DURATION ?= 60s
 FUZZTIME ?= 30s
 SEEDS    ?= 18
 FROM     ?= 0
-KILLS    ?= 50
 ARGS     ?=
-REPORT   := $(CURDIR)/bin/report
 PACKAGES ?= $(CURDIR)/bin/packages
 RELEASE  ?= $(CURDIR)/bin/release
 
@@ -35,7 +33,8 @@ endif
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-quick test-cores test-real test-address test-arm64 test-vm test-kube lint lint-clients lint-languages vulncheck race microbench bench bench-growth bench-aged bench-large bench-mailing bench-records bench-breadth bench-overload bench-address bench-check bench-against sim swarm callers soak chaos freeze shops mutants fuzz report reference screenshots proto mutants-sim mutants-swarm mutants-callers clean
+.PHONY: help run test test-quick test-cores test-real test-special lint lint-clients vulncheck race bench bench-large bench-against \
+	sim swarm callers soak mutants chaos fuzz freeze reference screenshots proto build package release clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -53,7 +52,7 @@ AT_MOST_FOUR = $(if $(filter 1 2 3,$(or $(GOMAXPROCS),$(shell getconf _NPROCESSO
 TEST = go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg $(SUMMARY) -- -vet=off -timeout 30m $(AT_MOST_FOUR) $(TESTFLAGS)
 
 # The compiler and clusters in virtual time allocate much and keep little.
-test test-quick test-cores sim swarm callers soak race lint mutants mutants-sim mutants-swarm mutants-callers build: export GOGC ?= 300
+test test-quick test-cores sim swarm callers soak race lint mutants build: export GOGC ?= 300
 
 # They also create thousands of small files, which is faster in memory. go test runs its
 # programs there, too. make test-real uses the disk, except for the browser.
@@ -88,19 +87,15 @@ test-real: build ## the tests on real processes: kill -9, full disks, upgrades, 
 	@cd test/real/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -count=1 -parallel 3 .
 	@cd deploy/release && $(TEST) .
 
-ONE_ADDRESS = go test -vet=off -count=1 -v -timeout 0 -parallel 1 ./test/real/clients -run 'TestP9_OneAddress/$(value ONLY)'
+# The suites that need QEMU or root.
+VERBOSE = go test -vet=off -count=1 -v -timeout 0
+SPECIAL_vm      = KGS_VM=1 $(VERBOSE) ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
+SPECIAL_kube    = KGS_KUBE=1 $(VERBOSE) ./test/real/vm -run 'TestKube/$(subst |,|TestKube/,$(value ONLY))'
+SPECIAL_arm64   = KGS_ARM64=1 $(VERBOSE) ./test/real/arm64
+SPECIAL_address = KGS_ONE_ADDRESS=$(or $(MODE),test) $(VERBOSE) -parallel 1 ./test/real/clients -run 'TestP9_OneAddress/$(value ONLY)'
 
-test-address: ## clients and visitors behind proxies while a node is off, frozen or cut off; needs root; some: ONLY=frozen/tls
-	KGS_ONE_ADDRESS=test $(ONE_ADDRESS)
-
-test-arm64: ## an arm64 node under qemu-aarch64 in a cluster with amd64 nodes
-	KGS_ARM64=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/arm64
-
-test-vm: ## the package, the image, Compose and three machines in QEMU; some: ONLY=servers, ONLY='image|servers/reboot'
-	KGS_VM=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
-
-test-kube: ## docs/guides/kubernetes.md under a real kubelet in QEMU; some steps: ONLY='replace|recover'
-	KGS_KUBE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestKube/$(subst |,|TestKube/,$(value ONLY))'
+test-special: ## needs QEMU or root: SUITE=vm (packages and images), kube, arm64 or address (proxies); some steps: ONLY=REGEXP
+	$(or $(SPECIAL_$(SUITE)),$(error SUITE=$(SUITE): want vm, kube, arm64 or address))
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; on Linux, of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
@@ -120,14 +115,6 @@ lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy o
 	cd httpapi/typescript && npm run --silent lint
 	httpapi/typescript/node_modules/.bin/oxlint --deny-warnings --import-plugin -D correctness -D import/no-cycle -D import/named httpapi/internal/ui/static
 	cd httpapi/python && ruff check --no-cache . $(SHOP) && ruff format --no-cache --check . $(SHOP) && mypy --cache-dir /dev/null src $(SHOP)
-
-LANGUAGES := docs/examples/languages test/real/clients/testdata/languages
-
-# Checkstyle exits with 0 after the warnings of Google's style. One file to copy has two classes, and no namespace.
-lint-languages: ## Checkstyle, PHP_CodeSniffer and RuboCop on the examples for Java, PHP and Ruby
-	findings=$$(checkstyle -c /google_checks.xml $(addsuffix /*.java,$(LANGUAGES))) && ! echo "$$findings" | grep WARN
-	phpcs --standard=PSR12 --exclude=PSR1.Classes.ClassDeclaration $(addsuffix /*.php,$(LANGUAGES))
-	rubocop --cache false --config docs/examples/languages/.rubocop.yml $(addsuffix /*.rb,$(LANGUAGES))
 
 httpapi/typescript/node_modules: httpapi/typescript/package-lock.json
 	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
@@ -153,55 +140,36 @@ race: ## the tests of the packages with goroutines, under the race detector; nee
 
 ##@ Measure
 
-microbench: ## the benchmarks of the packages
-	go test -run '^$$' -bench . ./cluster/... ./fsm/... ./store/... ./httpapi/...
-
 # abspath would split a name at its spaces.
 URLS_PATH = $(if $(filter-out /%,$(firstword $(URLS))),$(CURDIR)/)$(URLS)
 
+SETTINGS = KGS_BENCH=1 KGS_BENCH_ROUNDS='$(ROUNDS)' KGS_BENCH_SECONDS='$(SECONDS)' KGS_BENCH_LINKS='$(LINKS)' KGS_BENCH_FILL='$(FILL)' \
+	KGS_BENCH_DAYS='$(DAYS)' KGS_BENCH_PROFILE='$(PROFILE)' KGS_BENCH_ONLY='$(value ONLY)' KGS_BENCH_URLS="$(URLS_PATH)"
+
 # A module of its own: its rivals are no dependencies of the product.
-BENCH := cd test/bench && KGS_BENCH_ROUNDS='$(ROUNDS)' KGS_BENCH_SECONDS='$(SECONDS)' KGS_BENCH_LINKS='$(LINKS)' KGS_BENCH_FILL='$(FILL)' \
-	KGS_BENCH_PROFILE='$(PROFILE)' KGS_BENCH_ONLY='$(value ONLY)' KGS_BENCH_URLS="$(URLS_PATH)" go test -count=1 -v -timeout 0
+BENCH = $(SETTINGS) go test -C test/bench -count=1 -v -timeout 0
 
-bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECONDS=2 FILL=200000; some rows: ONLY=REGEXP; another file: URLS=FILE
-	export KGS_BENCH=1; $(BENCH) -run TestTable
+BENCH_table    = $(BENCH) -run TestTable
+BENCH_growth   = $(BENCH) -run TestGrowth
+BENCH_aged     = $(BENCH) -run TestAged
+BENCH_mailing  = $(BENCH) -run TestMailing
+BENCH_records  = $(BENCH) -run TestRecords
+BENCH_overload = $(BENCH) -run TestOverload
+BENCH_storms   = $(SETTINGS) $(VERBOSE) ./test/real/clients -run TestP9_Storms
 
-bench-growth: ## curves over links, nodes, clients, used keys, aliases, exclusions; up to LINKS (1000000) links, some curves: ONLY=REGEXP
-	export KGS_BENCH_GROWTH=1; $(BENCH) -run TestGrowth
-
-bench-aged: ## lists, reports and redirects on LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP
-	export KGS_BENCH_AGED=1 KGS_BENCH_DAYS='$(DAYS)'; $(BENCH) -run TestAged
+bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECONDS=2 FILL=200000; some rows: ONLY=REGEXP; another file: URLS=FILE; others: SUITE=NAME, see test/bench/doc.go
+	$(or $(BENCH_$(or $(SUITE),table)),$(error SUITE=$(SUITE): want growth, aged, mailing, records, overload or storms))
 
 bench-large: ## joins, a failover, and restores into the same and a new cluster, with LINKS (50000000) links, which stay in bin/large; some steps: ONLY=REGEXP
-	export KGS_BENCH_LARGE=1; $(BENCH) -run '^TestLarge$$'
-
-bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost
-	export KGS_BENCH_MAILING=1; $(BENCH) -run TestMailing
-
-bench-records: ## memory with the idempotency records of LINKS (15000000) links, and writes while they expire, for up to SECONDS; ONLY=memory or expiry
-	export KGS_BENCH_RECORDS=1; $(BENCH) -run TestRecords
-
-bench-breadth: ## CPU time of each operation through each interface, at LINKS (10000) and a tenth; the same inputs: SEED=N; some rows: ONLY=REGEXP
-	-@$(MAKE) -s httpapi/typescript/node_modules
-	export KGS_BENCH_BREADTH=1 KGS_BENCH_SEED='$(SEED)'; $(BENCH) -run TestBreadth
-
-bench-overload: ## up to ten times the capacity, for SECONDS (7) at each load, in ROUNDS (3), and faults while the clients' calls keep arriving; some rows: ONLY=REGEXP, such as storm
-	export KGS_BENCH_OVERLOAD=1 KGS_BENCH_ONLY='$(value ONLY)'; \
-	go test -vet=off -count=1 -v -timeout 0 ./test/real/clients -run TestP9_Storms; storms=$$?; \
-	$(BENCH) -run TestOverload && exit $$storms
-
-bench-address: ## test-address for longer; fails if 2 % of the requests fail or take over a second
-	KGS_ONE_ADDRESS=bench $(ONE_ADDRESS)
-
-bench-check: bench-against ## the same as bench-against
+	$(BENCH) -run '^TestLarge$$'
 
 bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails if it is a fifth slower; some rows: ONLY=REGEXP
-	export KGS_BENCH_AGAINST='$(or $(COMMIT),HEAD)'; $(BENCH) -run TestAgainst
+	KGS_BENCH_AGAINST='$(COMMIT)' $(BENCH) -run TestAgainst
 
 ##@ Search for faults
 
 sim: ## the death of leaders in virtual time: SEEDS (18) runs of 90 virtual seconds
-	KGS_REPORT_DIR="$(REPORT)" KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
+	KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
 
 # One core needs the least CPU time for a seed. To use more, run several ranges of seeds.
 swarm: SEEDS = 300
@@ -220,30 +188,11 @@ PROPERTIES = $(shell grep -rlF rapid.Check --include='*_test.go' .)
 soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"; both suites on a stalling machine: ARGS=stalls
 	@$(if $(STALLS),,nice) go run ./test/tools/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
 
-mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some
-	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants $(ARGS)
-
-mutants-sim: ## the same bugs, and former ones, each to be caught by the simulation; takes hours; ARGS="-seeds 40 NAME..."
-	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -sim $(ARGS)
-
-mutants-swarm: ## bugs in the use of raft, and how many seeds the swarm needs for each; ARGS="-seeds 500 NAME..."
-	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -swarm $(ARGS)
-
-mutants-callers: ## bugs that give away a caller's keys, and how many seeds of make callers each needs; ARGS="-seeds 500 NAME..."
-	KGS_REPORT_DIR="$(REPORT)" go run ./test/tools/mutants -callers $(ARGS)
-
-freeze: ## record a cluster and a backup of each release that lacks them; needs Linux
-	KGS_UPDATE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/process -run TestFreezeReleases
+mutants: ## bugs planted one at a time, each to be seen by a test; some: ARGS="NAME..."; against a simulator: ARGS=-sim, -swarm or -callers
+	go run ./test/tools/mutants $(ARGS)
 
 chaos: ## faults at random on real processes, for DURATION (60s)
-	KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0
-
-.PHONY: model
-model: ## raft's rules in the model checker Spin, with all of them and without each; needs spin and gcc; one history: ARGS=RULE
-	@test/model/check.sh $(ARGS)
-
-shops: ## the example shops of the three clients while leaders are killed, with VOUCHERS (10000) vouchers each
-	KGS_SHOP_VOUCHERS=$(or $(VOUCHERS),10000) go test -vet=off ./test/real/clients -run TestShops -count=1 -v -timeout 0
+	KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0
 
 # Minimizing is kept short: with goroutines in the background the same input
 # covers other code each time, and there is no end to it.
@@ -255,17 +204,10 @@ fuzz: ## all fuzz targets in turn, for FUZZTIME (30s) each
 		done || exit 1; \
 	done
 
-# A part that fails has saved what it found: the page shows it.
-report: ## bin/report/report.html about all parts of the proof; a part without a result there runs first (leader kills: KILLS, 50)
-	@mkdir -p "$(REPORT)"
-	@for part in sim chaos mutants; do \
-		test -e "$(REPORT)/$$part.json" || $(MAKE) $$part || echo "$$part has failed"; \
-	done
-	@test -e "$(REPORT)/kills.json" || KGS_REPORT_DIR="$(REPORT)" KGS_CHAOS_KILLS=$(KILLS) \
-		go test ./test/real/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
-	go run ./test/support/report/cmd "$(REPORT)" > "$(REPORT)/report.html"
-
 ##@ Generate
+
+freeze: ## record a cluster and a backup of each release that lacks them; needs Linux
+	KGS_UPDATE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/process -run TestFreezeReleases
 
 reference: ## generates docs/reference from the program; make test fails if it is out of date
 	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/node/serve ./httpapi ./httpapi/internal/shortener/visits

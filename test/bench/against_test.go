@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -99,17 +100,17 @@ func turnsOf(r row) int {
 	return 8
 }
 
-// TestAgainst implements make bench-against and make bench-check. A ratio to a rival also changes with the machine. This test
+// TestAgainst implements make bench-against. A ratio to a rival also changes with the machine. This test
 // shows what the code has changed, because both builds run on the same machine within seconds.
 func TestAgainst(t *testing.T) {
-	setting(t, "KGS_BENCH_AGAINST")
+	skipUnlessAsked(t)
 	o := options{rounds: 4, seconds: 1, links: 100_000, fill: fillLinks}
 	o.read(t)
 	chosen := slices.DeleteFunc(slices.Clone(againstRows), func(r row) bool { return !o.only.MatchString(r.id) })
 	if len(chosen) == 0 {
 		t.Fatalf("ONLY=%s: no such row", o.only)
 	}
-	commit, ctx := os.Getenv("KGS_BENCH_AGAINST"), interruptible(t)
+	commit, ctx := cmp.Or(os.Getenv("KGS_BENCH_AGAINST"), "HEAD"), interruptible(t)
 	older, err := buildOf(t, commit)
 	if err != nil {
 		t.Fatalf("COMMIT=%s: %v", commit, err)
@@ -145,7 +146,7 @@ func TestAgainst(t *testing.T) {
 		}
 	}
 	result.print(os.Stdout)
-	fmt.Printf("\nsaved as %s.md, .json and .html\n", result.save(t, "against"))
+	fmt.Printf("\nsaved as %s.md and .json\n", result.save(t, "against"))
 }
 
 const thisTree = "this tree"

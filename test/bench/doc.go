@@ -1,13 +1,16 @@
 // Package bench compares kgs with its alternatives, and with the limits of its components.
 //
-//	make bench          the table; ROUNDS, SECONDS, LINKS and FILL change its duration
-//	make bench-growth   curves over links, nodes, clients, aliases and used keys
-//	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
-//	make bench-large    joins, a failover, a backup, and its restore into the same and a new cluster, with 50 million links
-//	make bench-against  compares this tree with the build of another commit; make bench-check is the same
-//	make bench-breadth  the CPU time of each operation that users call, through each interface, at two sizes
-//	make bench-records  the memory of idempotency records, and the speed of writes while the records expire
-//	make bench-overload one, three and ten times the capacity of each kind of request
+//	make bench                 the table; ROUNDS, SECONDS, LINKS and FILL change its duration
+//	make bench-against         compares this tree with the build of another commit
+//	make bench-large           joins, a failover, a backup, and its restore into the same and a new cluster, with 50 million links
+//	make bench SUITE=growth    curves over used keys, aliases and exclusions
+//	make bench SUITE=aged      redirects, reports and the tasks of admins on a large cluster with DAYS (365) days of visits
+//	make bench SUITE=mailing   redirects to a quarter of all links, and the visits that a stop or a crash then loses
+//	make bench SUITE=records   the memory of idempotency records, and the speed of writes while the records expire
+//	make bench SUITE=overload  one, three and ten times the capacity of each kind of request
+//	make bench SUITE=storms    faults while the calls of the client libraries keep arriving; see TestP9_Storms
+//
+// ONLY=REGEXP chooses rows, curves or steps, and LINKS the size. The workflow soak.yml runs each SUITE every week.
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
 // loopback with their data on a real disk: kgs as built by make build; etcd, NATS, the echo server and the bare raft
@@ -100,27 +103,10 @@
 //   - Linux frees a killed process's memory before it closes its connections. So the more memory a leader
 //     uses, the later the others notice its death.
 //
-// # Breadth
-//
-// make bench-breadth measures CPU times, so it also works on a busy machine. It needs a few minutes of CPU time.
-// A use case is an operation that users call; breadth_*_test.go has them by subject. Operations that change the
-// members of a cluster or need a stopped node are left out, and so are the web UI and rare settings.
-//   - Each subject has two single nodes with tokens. The larger has 8,000 to 10,000 links, or keys, codes and settings in
-//     proportion, and the smaller a tenth. An operation on many items has as many in its call. An operation on one
-//     item is repeated beside them. SEED draws the sizes and the inputs; without it, each run prints a new one.
-//   - A row is a use case through one interface: bare HTTP from Go, the command, a client, or a bare request in Python
-//     or Node. It shows the CPU time per item of the node and of the caller, until the last answer. Bare requests
-//     also encode and parse JSON. A language that is not installed is skipped.
-//   - GROWS marks a row whose cost per item is twice as high at the larger size.
-//   - COSTLY marks a row that costs over five times its baseline at the larger size. For HTTP, Go and the command,
-//     the baseline is the cheapest of the three. For each run of the command, it also gets the cost of a minimal Go program
-//     that takes a key. For Python and TypeScript, it is the bare request, and only the caller's time counts.
-//   - A marked row is measured up to three times, and keeps its lowest costs. Marks do not fail the run.
-//
 // # The other rows
 //
-//   - make bench-overload fails if useful throughput drops by a fifth, a node needs 1 GiB, an election
-//     happens or a bystander's redirect fails. Its storm- rows are TestP9_Storms in test/real/clients.
+//   - make bench SUITE=overload fails if useful throughput drops by a fifth, a node needs 1 GiB, an election
+//     happens or a bystander's redirect fails.
 //   - In make bench-against, both builds have a cluster during a round, and take eight turns of SECONDS each.
 //     A row shows the round with the median ratio, because noise on the machine affects both builds.
 //     Batches and imports divide FILL links (two million) among twenty turns. They finish their compactions after each,
@@ -138,10 +124,10 @@
 //     joining node slows down the others too.
 //   - The last step of make bench-large kills all nodes, deletes their data, and restores the backup into three
 //     uninitialized nodes. As after a real loss, no client runs meanwhile. Both restores count until all lists answer.
-//   - In make bench-aged, each node has a memory budget of 1 GiB. The rates for more nodes are estimates from the CPU
+//   - In make bench SUITE=aged, each node has a memory budget of 1 GiB. The rates for more nodes are estimates from the CPU
 //     time per visit. They assume one core per node, and ignore the network and TLS; TestAged has the formula. Visits
 //     that are spread evenly over the links gain least from more nodes, because few of these visits share a write.
-//   - make bench-growth ONLY=fill counts the attempts per link as a key space fills up, in kgs and with random keys.
+//   - make bench SUITE=growth ONLY=fill counts the attempts per link as a key space fills up, in kgs and with random keys.
 //   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates FILL links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects.

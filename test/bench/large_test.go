@@ -22,7 +22,7 @@ const largeMemory = 2048 // MiB
 //
 // Two nodes always join. ONLY selects among the other steps: kill, restore, find and loss.
 func TestLarge(t *testing.T) {
-	setting(t, "KGS_BENCH_LARGE")
+	skipUnlessAsked(t)
 	o := options{links: 50_000_000}
 	o.read(t)
 	if o.links < 2*largeBatch {

@@ -144,6 +144,10 @@ func (r *Result) print(w io.Writer) {
 			fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.What, strings.Join(row.columns(), " | "))
 		}
 	}
+
+	for _, curve := range r.Curves {
+		curve.print(w)
+	}
 }
 
 // rowGroup is the content of one table.
@@ -262,21 +266,17 @@ func figure(n float64) string {
 	return digits
 }
 
-// save writes the result to bin/bench as Markdown, as JSON and as a page. It returns their path without an extension.
+// save writes the result to bin/bench as Markdown and as JSON. It returns their path without an extension.
 func (r *Result) save(t *testing.T, name string) string {
 	dir := resultDir(t)
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	html, err := r.html()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var table bytes.Buffer
 	r.print(&table)
 	path := filepath.Join(dir, name)
-	for extension, content := range map[string][]byte{".md": table.Bytes(), ".json": append(data, '\n'), ".html": html} {
+	for extension, content := range map[string][]byte{".md": table.Bytes(), ".json": append(data, '\n')} {
 		if err := os.WriteFile(path+extension, content, 0o644); err != nil {
 			t.Fatal(err)
 		}

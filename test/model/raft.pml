@@ -2,9 +2,9 @@
  * A model of raft as kgs runs it, for the model checker Spin, which tries every history of a small
  * cluster. It checks the rules of docs/raft.md, not the Go code, and only within small bounds.
  *
- * make model runs the searches of check.sh, which need Spin and gcc, and take 45 CPU seconds on a 2
+ * The searches of check.sh need Spin and gcc, and take 45 CPU seconds on a 2
  * GHz Xeon. With all rules, a complete search must find nothing. If any single rule is left out, a
- * search within the same bounds must find a violation. make model ARGS=vote_names_id prints the
+ * search within the same bounds must find a violation. check.sh vote_names_id prints the
  * history that goes wrong without that rule. The searches also cover a fourth node, a node that is
  * replaced by an empty one with the same id, and an upgrade from 0.11.0 or older.
  *

@@ -35,7 +35,7 @@
 //
 //	make swarm SEEDS=5000 FROM=100000
 //	KGS_SWARM_SEED=17 KGS_SWARM_SEEDS=1 go test ./test/swarm -v
-//	make mutants-swarm
+//	make mutants ARGS=-swarm
 //
 // A seed takes about 0.15 s of CPU time. make test runs 24 seeds, and .ci/run runs 300. After a change to how kgs
 // uses raft, run several thousand new seeds. A failure prints its steps, and a command that repeats the seed until

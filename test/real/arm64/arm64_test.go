@@ -1,4 +1,4 @@
-// Package arm64 runs an emulated arm64 node in a cluster with amd64 nodes: make test-arm64.
+// Package arm64 runs an emulated arm64 node in a cluster with amd64 nodes: make test-special SUITE=arm64.
 //
 // Go rounds and converts floating-point numbers differently on the two processors, and libraries
 // have separate assembly for each. Neither may change the state or a file. The emulator keeps the
@@ -19,7 +19,7 @@ import (
 
 func TestP8_MixedProcessors(t *testing.T) {
 	if os.Getenv("KGS_ARM64") == "" {
-		t.Skip("make test-arm64 runs this test")
+		t.Skip("make test-special SUITE=arm64 runs this test")
 	}
 
 	t.Cleanup(proc.Clean)

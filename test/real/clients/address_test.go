@@ -88,7 +88,7 @@ const (
 // and of visits that fail or take longer than slowRequest.
 //
 // Half of the visits go to links that were created after the fault. Behind the DNS name, all visitors try the faulty
-// node first, and the TypeScript client gets a list of the nodes. These are the percentages of 'make bench-address'
+// node first, and the TypeScript client gets a list of the nodes. These are the percentages of 'make test-special SUITE=address MODE=bench'
 // on two cores of a 2 GHz Xeon, with about 200 calls and 350 visits in each cell:
 //
 //	calls / visits           TLS on nodes  off        frozen     cut off   no majority
@@ -127,7 +127,7 @@ func TestP9_OneAddress(t *testing.T) {
 func newTrial(t *testing.T) trial {
 	mode := os.Getenv("KGS_ONE_ADDRESS")
 	if mode == "" {
-		t.Skip("make test-address runs this")
+		t.Skip("make test-special SUITE=address runs this")
 	}
 	if mode != "test" && mode != "bench" {
 		t.Fatalf("KGS_ONE_ADDRESS is %q, want test or bench", mode)

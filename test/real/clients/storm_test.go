@@ -93,7 +93,7 @@ func stormRows() (rows []stormRow) {
 	)
 }
 
-// TestP9_Storms implements the rows of make bench-overload that use the real clients. Calls keep
+// TestP9_Storms implements make bench SUITE=storms, with the real clients. Calls keep
 // arriving at half of the capacity while a fault comes and goes. From recoveryTime after its end,
 // hardly any call may fail or be slow, and a lost leader must not fail any call at all.
 // KGS_BENCH_MAX_CALLS replaces the limit of each row's clients; their default is 1024.
@@ -103,8 +103,8 @@ func stormRows() (rows []stormRow) {
 // clients reach only a quarter of the nodes' capacity. After a lost leader or a burst, four Go clients without
 // TLS also recover with the default limit.
 func TestP9_Storms(t *testing.T) {
-	if os.Getenv("KGS_BENCH_OVERLOAD") == "" {
-		t.Skip("make bench-overload runs this")
+	if os.Getenv("KGS_BENCH") == "" {
+		t.Skip("make bench SUITE=storms runs this")
 	}
 	only := check.Must(regexp.Compile(os.Getenv("KGS_BENCH_ONLY")))
 

@@ -47,7 +47,7 @@ func loadImage(t *testing.T) (i image) {
 	return i
 }
 
-// TestImage checks what a node needs of the image. make test-vm runs it.
+// TestImage checks what a node needs of the image. make test-special SUITE=vm runs it.
 func TestImage(t *testing.T) {
 	t.Parallel()
 	i := loadImage(t)

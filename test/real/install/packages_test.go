@@ -8,7 +8,7 @@ import (
 
 const generator = "/usr/lib/systemd/system-generators/kgs-credentials"
 
-// TestPackages checks the files in the packages. make test-vm installs the .deb and runs it.
+// TestPackages checks the files in the packages. make test-special SUITE=vm installs the .deb and runs it.
 func TestPackages(t *testing.T) {
 	t.Parallel()
 	need(t, "dpkg-deb")

@@ -1,8 +1,8 @@
-// Package vm runs what a release ships in virtual machines. Only make test-vm and make test-kube run it.
+// Package vm runs what a release ships in virtual machines. Only make test-special runs it.
 //
 // # One machine
 //
-// make test-vm builds a release and boots Debian 13 in QEMU. The files kgs.service and compose.yaml have comments
+// make test-special SUITE=vm builds a release and boots Debian 13 in QEMU. The files kgs.service and compose.yaml have comments
 // with commands for admins, and the test runs those commands in the guest. Its subtests (vm_test.go) install,
 // upgrade, damage and repair nodes, cut the power, and restore a backup after the loss of all volumes. A client
 // outside the guest records all links and keys that it gets. After each subtest, every link must still exist, and
@@ -10,22 +10,22 @@
 //
 //	sudo apt install qemu-system-x86 qemu-utils mmdebstrap fakeroot uidmap e2fsprogs git npm iproute2 \
 //	    openssh-client python3-venv
-//	make test-vm
-//	make test-vm ONLY='image|cluster/replace'
+//	make test-special SUITE=vm
+//	make test-special SUITE=vm ONLY='image|cluster/replace'
 //
 // This part takes 20 to 30 minutes. It needs Linux, but not KVM. The first run downloads Debian into
 // ~/.cache/kgs-vm.
 //
 // # Three machines
 //
-// make test-vm also boots three guests with Debian 12. Each has its own kernel, disk and clock, and their network
+// make test-special SUITE=vm also boots three guests with Debian 12. Each has its own kernel, disk and clock, and their network
 // is isolated from the outside. The test sets them up by following the manual's guide to a private cluster, and the
 // nodes keep their default timeouts. The guide's commands run as printed, with three exceptions: some commands get
 // longer timeouts, the Python client is used without pip, and the failover drill sends only two requests per
 // second.
 //
-//	make test-vm ONLY=servers
-//	make test-vm ONLY='servers/reboot|servers/firewall'
+//	make test-special SUITE=vm ONLY=servers
+//	make test-special SUITE=vm ONLY='servers/reboot|servers/firewall'
 //
 // This part takes about 20 minutes, and needs two idle cores, /dev/net/tun and user namespaces. It first installs
 // the cluster, and then runs these scenarios:
@@ -50,13 +50,13 @@
 //
 // # Kubernetes
 //
-// make test-kube runs the manual's Kubernetes guide as printed. The Kubernetes cluster has a single node: the
+// make test-special SUITE=kube runs the manual's Kubernetes guide as printed. The Kubernetes cluster has a single node: the
 // Debian 13 guest, with containerd, the kubelet and kube-proxy. The test takes about half an hour, and needs one
 // idle core, the Debian packages above, /dev/net/tun, user namespaces, and these programs:
 //
 //	micromamba create -y -p ~/kube -c conda-forge kubernetes-server=1.34 kubernetes-client=1.34 \
 //	    kubernetes-helm=4 etcd coredns
-//	PATH=~/kube/bin:$PATH make test-kube
+//	PATH=~/kube/bin:$PATH make test-special SUITE=kube
 //
 // To run only some steps (kube_test.go), add for example ONLY='replace|recover'.
 //

@@ -60,7 +60,7 @@ kgs() {
 func TestKube(t *testing.T) {
 	dir := os.Getenv(isolatedDirVariable)
 	if dir == "" && os.Getenv("KGS_KUBE") == "" {
-		t.Skip("make test-kube runs this test")
+		t.Skip("make test-special SUITE=kube runs this test")
 	}
 	if dir == "" {
 		isolateKube(t)

@@ -43,7 +43,7 @@ func TestVM(t *testing.T) {
 		return
 	}
 	if os.Getenv("KGS_VM") == "" {
-		t.Skip("make test-vm runs this test")
+		t.Skip("make test-special SUITE=vm runs this test")
 	}
 	checkTools(t)
 	t.Run("servers", isolateServers)

@@ -23,5 +23,5 @@
 // requests, recoveries or failing nodes; package sim has those.
 //
 //	make callers SEEDS=2000 FROM=100000
-//	make mutants-callers
+//	make mutants ARGS=-callers
 package callers
