@@ -21,8 +21,7 @@ func TestReadme(t *testing.T) {
 	guide{
 		page: "README.md",
 		varies: []string{
-			`(?m)^[0-9A-Za-z]{6}$`, `\["[0-9A-Za-z]{6}"\]`,
-			`"(receipt|created_at)":"[^"]+"`, drillVaries,
+			`\["[0-9A-Za-z]{6}"\]`, `"(receipt|created_at)":"[^"]+"`, drillVaries,
 		},
 		prelude: patientAdmin + proc.PatientDrill + "export PATH=$PWD/bin:$PATH",
 		replace: []string{
@@ -31,8 +30,7 @@ func TestReadme(t *testing.T) {
 			// On a busy machine, n2 may have lost its leadership already, and its death would change nothing.
 			"sleep 2", "awaitLoad; drillSays 'The leader is n2' || kgs cluster transfer-leader n2",
 			"wait $!", "endDrill",
-			"bin/kgs cluster", "kgs cluster",
-			"```sh\ngo install", "```\ngo install", // tested in ../install
+			"```sh\nmake package", "```\nmake package", // tested in ../install
 			"```sh\nsudo systemctl", "```\nsudo systemctl", // tested by TestReadmeSingleNode
 		},
 	}.run(t)
@@ -46,7 +44,7 @@ func TestReadmeSingleNode(t *testing.T) {
 		section: "Install it",
 		prelude: `export PATH=$PWD/bin:$PATH; make build; sudo() { "$@"; }`,
 		replace: []string{
-			"```sh\ngo install", "```\ngo install",
+			"```sh\nmake package", "```\nmake package",
 			"systemctl enable --now kgs", "kgs serve --data-dir bin/data --config deploy/kgs.yaml --backup-dir bin/backups --http-addr 127.0.0.1:8080 " +
 				"--cluster-addr 127.0.0.1:9080 --initial-cluster n1=127.0.0.1:9080 >bin/log 2>&1 &",
 			"/var/lib/kgs", "bin/data",
