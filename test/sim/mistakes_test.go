@@ -17,7 +17,7 @@ func makeMistakes(t *testing.T, seed uint64, total *total, verbose bool) {
 		check.Allow(t, time.Minute) // a large exclusion takes seconds of CPU time
 		r = mistakes.Run(seed-FirstMistakes, dir, logger)
 	})
-	total.addMistakes(r)
+	total.addMistakes(seed, r)
 	if verbose || len(r.Violations) > 0 {
 		t.Logf("seed %d: profile %s\n%s", seed, Mistakes, strings.Join(r.Trace, "\n"))
 	}
@@ -26,13 +26,16 @@ func makeMistakes(t *testing.T, seed uint64, total *total, verbose bool) {
 	}
 }
 
-func (t *total) addMistakes(r mistakes.Result) {
+func (t *total) addMistakes(seed uint64, r mistakes.Result) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	t.seeds++
 	t.virtual += r.Lasted
 	t.violations += len(r.Violations)
+	if len(r.Violations) > 0 {
+		t.noteFirst(seed, r.Violations[0].Oracle, r.Violations[0].Text)
+	}
 	t.keys += r.Keys
 	addCounts(t.faults, r.Mistakes)
 }

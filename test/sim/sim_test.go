@@ -151,6 +151,8 @@ type total struct {
 	seeds      int
 	virtual    time.Duration
 	violations int
+	// firsts has the first violation of each seed. The total repeats them, because long traces hide them.
+	firsts []string
 }
 
 func newTotal() *total { return &total{tally: newTally(), started: time.Now()} }
@@ -162,11 +164,18 @@ func (t *total) add(w *world) {
 	t.seeds++
 	t.virtual += w.plan.length
 	t.violations += len(w.violations)
+	if len(w.violations) > 0 {
+		t.noteFirst(w.plan.seed, w.violations[0].oracle, w.violations[0].text)
+	}
 	t.leaderDeaths += w.counts.leaderDeaths
 	t.keys += w.counts.keys
 	addCounts(t.faults, w.counts.faults)
 	addCounts(t.vain, w.counts.vain)
 	addCounts(t.outcomes, w.counts.outcomes)
+}
+
+func (t *total) noteFirst(seed uint64, oracle, text string) {
+	t.firsts = append(t.firsts, fmt.Sprintf("\nseed %d violates %s: %.1000s", seed, oracle, text))
 }
 
 func addCounts(sum, counts map[string]int) {
@@ -199,7 +208,7 @@ func (t *total) failed() bool {
 }
 
 func (t *total) String() string {
-	return fmt.Sprintf("%d seeds, %.0f virtual seconds in %.0f: %d faults, %d of them the death of a leader, and %d without an effect; %d requests (%d ok, %d refused, %d unknown); %d keys; %d violations",
+	return fmt.Sprintf("%d seeds, %.0f virtual seconds in %.0f: %d faults, %d of them the death of a leader, and %d without an effect; %d requests (%d ok, %d refused, %d unknown); %d keys; %d violations%s",
 		t.seeds, t.virtual.Seconds(), time.Since(t.started).Seconds(), sumOf(t.faults), t.leaderDeaths, sumOf(t.vain), sumOf(t.outcomes),
-		t.outcomes["ok"], t.outcomes["refused"], t.outcomes["unknown"], t.keys, t.violations)
+		t.outcomes["ok"], t.outcomes["refused"], t.outcomes["unknown"], t.keys, t.violations, strings.Join(t.firsts, ""))
 }
