@@ -163,7 +163,7 @@ func createdTokenRows(t *display.Table, made createdToken) {
 	t.Row("expires", expiry(made.Token))
 	t.RowIf(made.Domain != "", "domain", made.Domain)
 	t.RowIf(keyspacesOf(made.Token) != "", "keyspace", keyspacesOf(made.Token))
-	t.RowIf(made.Checkout, "checkout", "can only verify, redeem and undo codes")
+	t.RowIf(made.Checkout, "checkout", "in its redeemable key spaces, it can only verify, redeem and undo")
 }
 
 // keyspacesOf returns the key spaces to which a token is limited, or "".

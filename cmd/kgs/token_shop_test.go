@@ -22,7 +22,7 @@ func TestAShopWithOneToken(t *testing.T) {
 
 	token := fsm.NewToken()
 	const create = "token create --role write --name shop --keyspace orders --keyspace gifts --checkout --from-file -"
-	kgs.Run(t, token, strings.Fields(create)...).Want(t, cli.ExitOK, "gifts,orders")
+	kgs.Run(t, token, strings.Fields(create)...).Want(t, cli.ExitOK, "gifts,orders", "in its redeemable key spaces")
 	kgs.Run(t, "", "token", "create", "--role", "write", "--keyspace", "").Want(t, cli.ExitLocal, "--keyspace is empty")
 	wantRun(t, cli.ExitOK, "token list", "gifts,orders (checkout)")
 

@@ -32,7 +32,7 @@ func TestLostAnswers(t *testing.T) {
 	lose := func(answers string) {
 		p.run(`window.answers = [` + answers + `]; window.isMade = false`)
 		p.intercept(`if (!options.headers["Idempotency-Key"] || !answers.length) return;
-			isMade ||= !!await node(url, options);
+			while (!isMade) isMade = (await node(url, options)).status < 500;
 			return refuse(...answers.shift())`)
 	}
 	p.recordToasts()

@@ -58,6 +58,7 @@ func TestADialogSaysThatFewerLinksChange(t *testing.T) {
 	command(t, node, admin, "links", "update", "theirs", "--owner", "wendy")
 	p.reread()
 	p.holdTypingTimers()
+	p.intercept(`if (url.includes("bulk") && !window.stalled) return (window.stalled = refuse(503, { code: "busy" }))`)
 	p.click(`[aria-label="Select theirs"]`, "#bulk-owner")
 	p.shows("dialog .report", "3 links selected")
 	p.until(`["wendy", "write"].every((owner) => [...$("dialog input").list.options].some(({ value }) => value === owner))`)
@@ -76,11 +77,12 @@ func TestADialogSaysThatFewerLinksChange(t *testing.T) {
 	p.lists("#link-count, #selected, dialog h2", "1 link")
 }
 
-// holdTypingTimers keeps the page within the moment after a keystroke, however slow the machine is.
+// holdTypingTimers keeps the page within the moment after a keystroke, however slow the machine is. The pause before
+// a retry is as long as one of these timers, and must still end.
 func (p *page) holdTypingTimers() {
 	p.t.Helper()
 	p.run(`const later = setTimeout;
-		window.setTimeout = (work, ms) => later(work, ms === 200 || ms === 300 ? 1e9 : ms)`)
+		window.setTimeout = (work, ms) => later(work, window.event?.type === "input" ? 1e9 : ms)`)
 }
 
 // The page counts only the links that a writer can change, and warns that a writer cannot undo a deletion.

@@ -83,11 +83,17 @@ func TestOutcomesOfRedeeming(t *testing.T) {
 	p.shows("#code-state", "2 of 3")
 
 	redeem("order-1")
-	p.shows("dialog .report", "already redeemed with this reference")
+	p.shows("dialog .report", "already redeemed with this reference. Nothing has changed.")
 	p.choose("dialog", "Close")
 
+	// A browser or a proxy can retry, and the page does not see that.
+	p.intercept(`if (url.endsWith("redeem")) await node(url, options)`)
+	redeem("order-2")
+	p.shows("dialog .report", "already redeemed with this reference. That may have been this request, if its first answer was lost.")
+	p.choose("dialog", "Close")
+	p.intercept("")
+
 	// Somebody else uses up the code.
-	kgs("codes redeem --keyspace gifts --reference order-2 " + code)
 	kgs("codes redeem --keyspace gifts --reference order-3 " + code)
 	redeem("order-4")
 	p.until(`$("dialog .fault")`)

@@ -31,6 +31,21 @@ func TestProblemsAreWordedFromTheirMembers(t *testing.T) {
 		check.Contains(t, evaluate[string](p, script), tt.want)
 	}
 
+	// The node writes these details for the command line.
+	for _, tt := range []struct{ code, title, detail, want string }{
+		{"not_owner", "The caller does not own the link", "it belongs to ann", "You cannot change this link: it belongs to ann."},
+		{"not_owner", "The caller does not own the link", "it has no owner; run kgs links bulk-update", "You cannot change this link: it has no owner."},
+		{"last_admin", "", "create another one first: 78zPAkiH", "This is the last admin token. Create another one first."},
+		{"code_redeemed", "The code has no use left", "the code has no use left", "The code has no use left"},
+		{"invalid_keyspace", "", `name "a b": want 1 to 64 characters`, `Name "a b": use 1 to 64 characters`},
+		{"keyspace_exhausted", "Too few keys", "the key space has no keys left: 3 are left", "Too few keys: 3 are left"},
+	} {
+		script := fmt.Sprintf(`problem({ code: %q, title: %q, detail: %q }).message`, tt.code, tt.title, tt.detail)
+		if got := evaluate[string](p, script); got != tt.want {
+			t.Errorf("%s = %q, want %q", script, got, tt.want)
+		}
+	}
+
 	for _, tt := range []struct{ code, field string }{
 		{"invalid_url", "url"},
 		{"invalid_request", "languages"},

@@ -73,6 +73,7 @@ func TestSigningOutAsksAboutUnsavedKeys(t *testing.T) {
 	p.shows("dialog", "To save what this page holds, sign in as keys.")
 	p.accessible("another-owner")
 	p.choose("dialog", "Cancel")
+	p.until(`!$("#sign-in [aria-disabled]")`)
 	second, id := tokenOf(t, node, admin, "keys")
 	p.signIn(second, "keys")
 	p.shows("#taken li", "5 keys")

@@ -17,8 +17,8 @@ export const retries = [300, 700, 1500, 3000]; // ms; together about as long as 
 // A format writes the body of a request, and reads the response. patience is how many more ms that may take.
 export const json = { type: "application/json", write: JSON.stringify, read: (response) => response.json() };
 
-// detailed reads {answer, status, wasDone}. wasDone means that the change had been made before, and not by an attempt of
-// this request whose response was lost.
+// detailed reads {answer, status, wasDone}. wasDone means that the change had been made before, and that the page has
+// not retried the request. The browser or a proxy may have, so a report of wasDone needs perhapsRetried.
 export const detailed = {
   ...json,
   read: async (response, isRetry) => ({
@@ -27,6 +27,8 @@ export const detailed = {
     wasDone: response.headers.has("Idempotent-Replay") && !isRetry,
   }),
 };
+
+export const perhapsRetried = "That may have been this request, if its first answer was lost.";
 
 // Go escapes two more characters. A line with an idempotency key must have the same bytes from every client.
 const jsonLine = (value) => `${JSON.stringify(value).replace(/[\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`)}\n`;

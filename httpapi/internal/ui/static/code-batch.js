@@ -1,5 +1,5 @@
 // Changing a whole batch of codes: its start, its expiry, and revoking it.
-import { call, detailed } from "./api.js";
+import { call, detailed, perhapsRetried } from "./api.js";
 import { recheck } from "./codes.js";
 import { ask } from "./dialog.js";
 import { $, h } from "./dom.js";
@@ -88,7 +88,7 @@ export function revokeBatch(keyspace, { id: take, label, codes }, done) {
     danger: true,
     async work() {
       const { answer, wasDone } = await call("POST", "v1/codes/revoke", { keyspace, take }, { format: detailed });
-      toast(wasDone ? `Batch ${take} was already revoked` : `Revoked ${plural(answer.revoked, "code")}`);
+      toast(wasDone ? `Batch ${take} was already revoked. ${perhapsRetried}` : `Revoked ${plural(answer.revoked, "code")}`);
       done?.();
       refresh();
       await recheck();

@@ -1,6 +1,6 @@
 // Looking up, redeeming and revoking one code. The search covers every key space that the token may use, including
 // retired ones. If the code would fit more than five key spaces, the user must choose one first.
-import { call, detailed } from "./api.js";
+import { call, detailed, perhapsRetried } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, fact, h, icon, render } from "./dom.js";
 import { count, plural, when } from "./format.js";
@@ -130,12 +130,13 @@ function describe({ keyspace, code, state, take, label, not_before, expires_at, 
 
 // What each action reports if it has changed the code, and if somebody had made the same change before.
 const outcomes = {
-  redeem: (code) => [`Redeemed ${code}`, `${code} was already redeemed with this reference. Nothing has changed.`],
-  undo: () => ["Undid the redemption", "This redemption was already undone. Nothing has changed."],
+  redeem: (code) => [`Redeemed ${code}`, `${code} was already redeemed with this reference.`],
+  undo: () => ["Undid the redemption", "This redemption was already undone."],
   revoke: (code) => [`Revoked ${code}`, `${code} was already revoked.`],
 };
 
 async function change(dialog, action, body) {
+  const isKnownRepeat = action === "redeem" && view.found?.redemptions.some(({ reference }) => reference === body.reference);
   const { answer, wasDone } = await call("POST", `v1/codes/${action}`, body, { format: detailed }).catch((error) => {
     recheck(); // a refusal often means that somebody else has changed the code
     throw error;
@@ -146,7 +147,7 @@ async function change(dialog, action, body) {
   if (!wasDone) toast(done);
   refresh();
   await recheck();
-  return wasDone ? dialog.finish(repeated) : input;
+  return wasDone ? dialog.finish(`${repeated} ${isKnownRepeat ? "Nothing has changed." : perhapsRetried}`) : input;
 }
 
 // askFor asks before it changes a code. With help, it also asks for a reference.

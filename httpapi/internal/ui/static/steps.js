@@ -16,7 +16,6 @@ export async function runSteps(path, { domain, ...body }, sum, { signal, backgro
     const step = await call("POST", path, { ...body, cursor: sum.cursor }, { harmless: body.dry_run, background });
     for (const name of ["count", "skipped", "skipped_no_owner", "failed", "already_moved"]) sum[name] = (sum[name] ?? 0) + (step[name] ?? 0);
     for (const name of ["failure", "failures", "examples", "keys"]) sum[name] ??= step[name];
-    sum.undercounted ||= step.undercounted;
     if (step.newest) sum.newest = Math.max(sum.newest ?? 0, Date.parse(step.newest));
     sum.cursor = step.next_cursor ?? undefined;
     if (sum.cursor) progress?.(sum);

@@ -57,7 +57,7 @@ function draw(wanted) {
   $("new-codes").hidden = !chosen || !may("admin");
   $("check-code").hidden = usable.length === 0 || !may("keys");
   $("code-card").hidden = !chosen || Boolean(chosen.isCheckout);
-  put($("code-totals"), chosen?.isCheckout ? "This token can only verify, redeem and undo." : totals(chosen));
+  put($("code-totals"), chosen?.isCheckout ? "In this key space, your token can only verify, redeem and undo." : totals(chosen));
   render($("lost"), all.filter((k) => k.redemptions_lost).map(warning));
   render($("no-vouchers"), known && !chosen && h("div", { className: "empty" }, icon("ticket"), h("p", {}, wanted ? explainMissing(wanted, all) : explainNone(all, usable)),
     wanted && offered.length > 0 && h("a", { href: "#vouchers" }, "Show the other vouchers"),
