@@ -195,7 +195,7 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 
 	wantRun(t, cli.ExitOK, "webhooks resume "+hook.ID)
 	wantRun(t, cli.ExitOK, "keyspace update gifts --accept-lost-redemptions")
-	wantRun(t, cli.ExitServer, "status --check", "5 steps left", "1. done: Stop your shop", "6. Before the shop starts", "kgs codes redeem")
+	wantRun(t, cli.ExitServer, "status --check", "7 steps left", "1. Stop your shop", "5. done: Only now", "6. Before the shop starts", "kgs codes redeem")
 	wantRun(t, cli.ExitOK, "keyspace confirm", "Declared done", "redeem them again", "Take a backup")
 	wantRun(t, cli.ExitOK, "status --check")
 }

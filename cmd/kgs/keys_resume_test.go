@@ -74,7 +74,7 @@ func TestP1_ResumeAfterARestore(t *testing.T) {
 	// The lost cluster may have had more key spaces.
 	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins starts suspended", "steps in 'kgs status'", "kgs keyspace confirm")
 	wantRun(t, cli.ExitOK, "keyspace create pins"+form, "pins is suspended", "steps in 'kgs status'")
-	wantRun(t, cli.ExitOK, "status", "keys of pins, pools included", "kgs keys exclude FILE --keyspace pins --resume")
+	wantRun(t, cli.ExitOK, "status", "keys of orders, pins and refunds, pools included", "kgs keys exclude FILE --keyspace pins --resume")
 
 	// The cluster forgives punctuation in a code, but not in what would then be a longer one.
 	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet digits --length 8 --redeemable", "gifts starts suspended")

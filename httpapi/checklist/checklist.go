@@ -5,6 +5,9 @@
 // numbers. Some steps leave no trace in the state. These stay open until the admin runs 'kgs keyspace confirm', which
 // is the last step.
 //
+// The state does not record the list, so the numbers last only while its subjects stay. For example, a new key space
+// gets its steps in the order below, which moves the later ones. After the confirmation, only what is left has a number.
+//
 // After a disaster, kgs no longer knows all keys that it has issued, so small key spaces stop issuing keys: they are
 // suspended. To resume a key space, the admin exports all keys in use from the applications to a file. kgs reads the
 // file, and excludes those keys so that it never issues them.
@@ -112,7 +115,7 @@ func (s step) summary() client.Step {
 
 type list []step
 
-// add adds a step of which the state does not show whether it is done.
+// add adds an open step.
 func (l *list) add(name, keyspace, text, command string) {
 	l.addChecked(false, name, keyspace, text, command)
 }
@@ -176,19 +179,14 @@ func (f Facts) mayLackRedemptions(k Keyspace) bool {
 func (l *list) addKeys(f Facts) {
 	spaces := f.toResume()
 	if len(spaces) > 0 {
-		areResumed := !slices.ContainsFunc(spaces, func(k Keyspace) bool { return k.IsSuspended })
-
 		var names []string
 		for _, k := range spaces {
-			if k.IsSuspended || areResumed {
-				names = append(names, k.Name)
-			}
+			names = append(names, k.Name)
 		}
-		l.addChecked(areResumed, "stop_programs", "", "Stop every program that takes or holds keys of "+english.WordSeries(names, "and")+", pools included.", "")
+		l.add("stop_programs", "", "Stop every program that takes or holds keys of "+english.WordSeries(names, "and")+", pools included.", "")
 	}
 	if slices.ContainsFunc(f.Keyspaces, f.mayLackRedemptions) {
-		areAllowed := !slices.ContainsFunc(f.Keyspaces, func(k Keyspace) bool { return k.RedemptionsLost })
-		l.addChecked(areAllowed, "stop_shop", "", "Stop your shop, and every other program that redeems voucher codes.", "")
+		l.add("stop_shop", "", "Stop your shop, and every other program that redeems voucher codes.", "")
 	}
 
 	switch {
@@ -232,11 +230,14 @@ func (l *list) addVouchers(f Facts) {
 		}
 
 		flag := "--keyspace " + shelltext.Word(k.Name)
-		isAllowed := !k.RedemptionsLost
-		l.addChecked(isAllowed, "check_batches", k.Name, "Replace the batches of "+k.Name+" that this list lacks, and revoke those that nobody received. "+
+		l.add("check_batches", k.Name, "Replace the batches of "+k.Name+" that this list lacks, and revoke those that nobody received. "+
 			"Repeat lost refunds, revocations and changes of batches. Undo the redemptions whose success your shop never saw.", "kgs codes takes "+flag)
-		l.addChecked(isAllowed, "allow_redemptions", k.Name, "Only now, let "+k.Name+" redeem again. Spent codes may work until the next step is done.",
-			shelltext.KeyspaceCommand("update", k.Name, "--accept-lost-redemptions"))
+		if k.awaitsOrders() {
+			l.addChecked(!k.RedemptionsLost, "allow_redemptions", k.Name, "Only now, let "+k.Name+" redeem again. Spent codes may work until the next step is done.",
+				shelltext.KeyspaceCommand("update", k.Name, "--accept-lost-redemptions"))
+		} else { // it was created after the disaster, or the cluster's command set does not record the acceptance
+			l.addChecked(true, "allow_redemptions", k.Name, "Redemptions of "+k.Name+" are allowed.", "")
+		}
 		l.add("redeem_again", k.Name, "Before the shop starts, write CODE,ORDER to FILE for each successful order of "+k.Name+" that was not refunded, "+
 			"and redeem them again. Resume paused batches for this step.", "kgs codes redeem --from-file FILE "+flag)
 	}
@@ -251,9 +252,11 @@ func (l *list) addEnd(f Facts) {
 		l.add("create_webhooks", "", "Create any webhooks again.", "")
 	}
 	for _, hook := range f.Webhooks {
-		isCreatedAgain := f.Disaster.LostWebhooks && !hook.IsPaused
-		if !isCreatedAgain {
-			l.addChecked(!hook.IsPaused, "resume_webhook", "", "Resume the webhook "+hook.ID+".", shelltext.Join("kgs", "webhooks", "resume", hook.ID))
+		switch {
+		case hook.IsPaused:
+			l.add("resume_webhook", "", "Resume the webhook "+hook.ID+".", shelltext.Join("kgs", "webhooks", "resume", hook.ID))
+		case !f.Disaster.LostWebhooks: // the state does not show whether it was ever paused
+			l.addChecked(true, "resume_webhook", "", "The webhook "+hook.ID+" is running.", "")
 		}
 	}
 	l.add("back_up", "", "Take a backup.", "kgs snapshot save FILE")

@@ -50,11 +50,11 @@ func TestSteps(t *testing.T) {
 		},
 		"allowed after an early confirmation, or after a rejoin": {
 			Facts{Keyspaces: []Keyspace{links, {Name: "gifts", HasCodes: true, RedeemAgain: true}}},
-			"redeem_again:gifts* confirm*",
+			"stop_shop* check_batches:gifts* redeem_again:gifts* confirm*",
 		},
-		"redemptions are allowed again": {
+		"vouchers that were created again": {
 			Facts{Disaster: open, Keyspaces: []Keyspace{links, gifts}},
-			"create_keyspaces* repeat_changes* redeem_again:gifts* back_up* confirm*",
+			"stop_shop* create_keyspaces* repeat_changes* check_batches:gifts* redeem_again:gifts* back_up* confirm*",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -72,6 +72,21 @@ func TestSteps(t *testing.T) {
 	}
 }
 
+// A restore pauses no webhook, and a key space that is created after it never stops redeeming.
+func TestNoStepIsDoneThatNobodyDid(t *testing.T) {
+	_, done := Steps(Facts{
+		Disaster:  &pb.Disaster{},
+		Keyspaces: []Keyspace{{Name: "gifts", HasCodes: true}},
+		Webhooks:  []Webhook{{ID: "a"}},
+	})
+
+	var texts []string
+	for _, step := range done {
+		texts = append(texts, step.Text)
+	}
+	check.DeepEqual(t, texts, []string{"Redemptions of gifts are allowed.", "The webhook a is running."})
+}
+
 func TestStepsKeepTheirNumbers(t *testing.T) {
 	f := Facts{
 		Disaster: &pb.Disaster{LostNodes: []string{"n1", "n2"}},
@@ -83,6 +98,7 @@ func TestStepsKeepTheirNumbers(t *testing.T) {
 		Webhooks: []Webhook{{ID: "a", IsPaused: true}},
 	}
 	first, _ := Steps(f)
+	accepted := Keyspace{Name: "gifts", HasCodes: true, RedeemAgain: true}
 
 	for _, tt := range []struct {
 		act      func()
@@ -91,9 +107,9 @@ func TestStepsKeepTheirNumbers(t *testing.T) {
 		{func() { f.Members = []string{"n1"} }, nil},
 		{func() { f.Members = []string{"n1", "n2"} }, []int{1, 2}},
 		{func() { f.Keyspaces[0].IsSuspended = false }, []int{1, 2, 7, 8}},
-		{func() { f.Keyspaces[1].IsSuspended = false }, []int{1, 2, 3, 7, 8, 9, 10}},
-		{func() { f.Keyspaces[2].RedemptionsLost = false }, []int{1, 2, 3, 4, 7, 8, 9, 10, 11, 12}},
-		{func() { f.Webhooks[0].IsPaused = false }, []int{1, 2, 3, 4, 7, 8, 9, 10, 11, 12, 14}},
+		{func() { f.Keyspaces[1].IsSuspended = false }, []int{1, 2, 7, 8, 9, 10}},
+		{func() { f.Keyspaces[2] = accepted }, []int{1, 2, 7, 8, 9, 10, 12}},
+		{func() { f.Webhooks[0].IsPaused = false }, []int{1, 2, 7, 8, 9, 10, 12, 14}},
 	} {
 		tt.act()
 		left, done := Steps(f)

@@ -3470,7 +3470,7 @@ components:
       properties:
         headline: {type: string}
         cause: {type: string, description: 'Such as an error.'}
-        advice: {type: array, items: Advice, description: 'The common case first.'}
+        advice: {type: array, items: Advice, description: 'In the order in which to read it.'}
     Advice:
       type: object
       required: [text]

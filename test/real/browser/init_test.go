@@ -20,7 +20,7 @@ func TestUninitializedCluster(t *testing.T) {
 
 	p := open(t, 360, node.URL+"/#links")
 	p.shows("#health[data-state=bad]", "Not initialized")
-	p.lists("#banner .command code", "kgs cluster init --addr "+node.URL+"|kgs snapshot restore FILE --addr "+node.URL)
+	p.lists("#banner .command code", "kgs snapshot restore FILE --addr "+node.URL+"|kgs cluster init --addr "+node.URL)
 	p.accessible("not-initialized")
 
 	command(t, node, "", "cluster", "init", "--timeout", "1m")
@@ -112,8 +112,8 @@ func TestAPageThroughARestoreAndAFreeze(t *testing.T) {
 	p.shows("#token-source code", "sudo cat /")
 	p.signIn(c.Token, "admin")
 	p.shows("#health", "Not initialized")
-	p.lists("#banner .command code", "kgs cluster init --addr "+own.URL+" --token-file FILE|"+
-		"kgs snapshot restore FILE --addr "+own.URL+" --token-file TOKEN_FILE")
+	p.lists("#banner .command code", "kgs snapshot restore FILE --addr "+own.URL+" --token-file TOKEN_FILE|"+
+		"kgs cluster init --addr "+own.URL+" --token-file TOKEN_FILE")
 
 	// The page learns the backup's domains and links.
 	command(t, own, c.Token, "snapshot", "restore", backup, "--yes")

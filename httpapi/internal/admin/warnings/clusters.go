@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// checkInitialized warns while the cluster waits for an admin. Its Command only explains, because an admin
-// who runs 'kgs cluster init' without thinking can make the cluster repeat keys.
+// checkInitialized warns while the cluster waits for an admin. The init comes last, and Command only explains,
+// because 'kgs cluster init' asks no question, and an admin who runs it without thinking can make the cluster repeat keys.
 func (l *List) checkInitialized(f Facts) {
 	if !f.Status.Uninitialized {
 		return
@@ -19,8 +19,8 @@ func (l *List) checkInitialized(f Facts) {
 		Name: notInitialized,
 		Parts: explain("the cluster is not initialized, and serves no keys and no links",
 			say("if it replaces a cluster that has lost its data, an init lets keys repeat"),
-			run("only if it is new, initialize it", "kgs cluster init"),
-			run("otherwise restore the newest backup", "kgs snapshot restore FILE")),
+			run("in that case mount the old disks, or restore the newest backup", "kgs snapshot restore FILE"),
+			run("only if the cluster is new, initialize it", "kgs cluster init")),
 		Command:      "kgs help cluster init",
 		RequestsFail: true,
 	})
@@ -35,14 +35,14 @@ func (l *List) checkPause(f Facts) {
 	}
 
 	downtime := fmt.Sprintf("the cluster was down from %s to %s, which is longer than --max-downtime, "+
-		"and may mean that its disks were put back to a snapshot",
+		"and may mean that its disks were put back to a snapshot; in that case a plain resume lets keys repeat, and spent vouchers work again",
 		timeText(time.UnixMilli(pause.DownSince)), timeText(time.UnixMilli(pause.DownUntil)))
 
 	l.add(inStatus, client.Warning{
 		Name: pausedAfterDowntime,
 		Parts: explain("small key spaces and redemptions are paused",
 			say(downtime),
-			run("if no disk was put back, as after a power cut, end the pause", "kgs cluster resume"),
+			run("only if no disk was put back, as after a power cut, end the pause", "kgs cluster resume"),
 			run("if the disks of all nodes were put back, and all nodes answer, declare the rollback", "kgs cluster resume --rolled-back"),
 			run("after a rollback, if any node was not put back, does not answer, or is refused, "+
 				"stop all nodes, and recover the one that has the newest data", "kgs cluster recover --data-dir DIR --floor auto")),

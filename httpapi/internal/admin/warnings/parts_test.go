@@ -24,7 +24,8 @@ func checkParts(t *testing.T, w client.Warning) {
 	}
 }
 
-func TestAChoiceHasTheCommonCaseFirst(t *testing.T) {
+// An admin may run the first command that they see. So that command is harmless, or asks first.
+func TestAChoiceNamesItsRiskFirst(t *testing.T) {
 	for _, tt := range []struct {
 		change func(*world)
 		want   []string
@@ -35,7 +36,7 @@ func TestAChoiceHasTheCommonCaseFirst(t *testing.T) {
 		},
 		{
 			func(w *world) { w.Status.Uninitialized = true },
-			[]string{"", "kgs cluster init", "kgs snapshot restore FILE"},
+			[]string{"", "kgs snapshot restore FILE", "kgs cluster init"},
 		},
 	} {
 		w := newWorld()
@@ -48,6 +49,7 @@ func TestAChoiceHasTheCommonCaseFirst(t *testing.T) {
 			commands = append(commands, advice.Command)
 		}
 		check.DeepEqual(t, commands, tt.want)
+		check.Contains(t, found.Parts.Advice[0].Text, "lets keys repeat")
 
 		// A program that runs Command must not make the choice.
 		check.Contains(t, found.Command, "kgs help ")

@@ -46,7 +46,7 @@ function draw() {
 }
 
 const stepItem = (step, number, isDone) => h("li", { className: "item", "data-key": number, "data-state": isDone && "done" },
-  h("div", { className: "what" }, paragraph(step)),
+  h("div", { className: "what" }, paragraph(step, "TOKEN_FILE")),
   isDone && h("span", { className: "badge good" }, "Done"));
 
 function toggle() {
@@ -63,13 +63,14 @@ export const warningList = (warnings, link = () => null) => h("ul", { className:
 
 // explain lays out a warning. A node of release 0.15.0 sends no parts.
 export function explain({ message, command: line, parts = { headline: message, advice: [{ command: line }] }, node, keyspace }) {
+  const tokenFile = parts.advice.some((a) => / FILE\b/.test(a.command)) ? "TOKEN_FILE" : "FILE"; // two files must not have one name
   return h("div", { className: "what" },
     h("p", { className: "message" }, prose(capitalize(parts.headline, [node, keyspace, "kgs"]))),
     parts.cause && h("p", { className: "cause" }, parts.cause),
-    parts.advice.map(paragraph));
+    parts.advice.map((a) => paragraph(a, tokenFile)));
 }
 
-const paragraph = ({ text, command: line }) => [text && h("p", { className: "advice" }, prose(text)), line && command(line)];
+const paragraph = ({ text, command: line }, tokenFile) => [text && h("p", { className: "advice" }, prose(text)), line && command(line, tokenFile)];
 
 // prose shows the times of a text in the user's zone, and its flags and quoted commands as code.
 const prose = (text) => text.split(/(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ|(?<= )--[a-z-]+|'kgs [^']+')/)
@@ -82,17 +83,17 @@ function capitalize(text, names) {
 }
 
 // addressed makes a command reach this cluster, unless it calls none. Flags end before a redirection.
-function addressed(line) {
+function addressed(line, tokenFile) {
   if (!/^kgs (?!help|serve|tls|health)/.test(line) || / --data-dir\b/.test(line)) return line;
 
   let flags = / --addr\b/.test(line) ? "" : ` --addr ${quote(address("").href.replace(/\/$/, ""))}`;
-  if (token.get()) flags += ` --token-file ${/ FILE\b/.test(line) ? "TOKEN_FILE" : "FILE"}`; // two files must not have one name
+  if (token.get()) flags += ` --token-file ${tokenFile}`;
   return line.replace(/(?= -- | [<>|#]|$)/, () => flags);
 }
 
 // A browser would break the line after the dashes of a flag, so each word is an element.
-export function command(line) {
-  const text = addressed(line);
+export function command(line, tokenFile = "FILE") {
+  const text = addressed(line, tokenFile);
   return h("p", { className: "command" }, h("code", {}, text.split(" ").map((word, i) => [i > 0 && " ", h("span", {}, word)])),
     button({ className: "plain tiny", ariaLabel: `Copy ${text}`, title: "Copy", onclick: () => copy(text, "the command") }, icon("copy")));
 }
