@@ -83,3 +83,20 @@ func TestAnUntrustedPortServesItsMembers(t *testing.T) {
 		c.WaitFatal(t, "n3", "removed")
 	})
 }
+
+// Otherwise a drill without --copy would be a real recovery.
+func TestACopyFindsItsOriginalBehindAnUntrustedPort(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, untrusted)
+		c.Stop("n1")
+		dir := copyOfDir(t, c.Dir("n1"))
+		c.Restart("n1")
+		c.WaitHealthy(t)
+
+		if !isCopy(t, c, dir) {
+			t.Error("IsCopy = false, want true while the original runs")
+		}
+		c.CheckWrites(t)
+	})
+}

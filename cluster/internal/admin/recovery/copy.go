@@ -32,9 +32,10 @@ func (s *Stopped) IsCopy() bool {
 		return false
 	}
 
-	// The hello names no member, so that no release draws conclusions from it.
+	// The hello names no member, so that no release draws conclusions from it. It has the disk id, because a single
+	// node that has closed its cluster port answers no stranger.
 	visitor := Member{Dir: datadir.Config{Log: hclog.NewNullLogger()}, Network: s.settings.Network}
-	port := visitor.port(identity.Hello{NodeID: "(recover)", Damaged: true}, nil)
+	port := visitor.port(identity.Hello{NodeID: "(recover)", DiskID: id.Name().Disk, Damaged: true}, nil)
 	defer port.Close()
 
 	addr := string(s.members.Servers[at].Address)
