@@ -73,9 +73,9 @@ func (g *Grid) ReadAhead(maxLines, maxBytes int) error {
 }
 
 // SkipHeader removes the title and the header from Ahead, and returns their lines. No line with data is among them.
-// main is the index of the column with the values. Unless v knows the name of that column, nothing but the first line
-// that could be a row shows where the header ends. SkipHeader then returns that line as bound.
-func (g *Grid) SkipHeader(v Vocabulary, s Shape, main int) (top []GridLine, bound GridLine) {
+// main is the index of the column with the values. Unless namesMain finds the name of that column in a line, nothing
+// but the first line that could be a row shows where the header ends. SkipHeader then returns that line as bound.
+func (g *Grid) SkipHeader(v Vocabulary, s Shape, main int, namesMain func(GridLine) bool) (top []GridLine, bound GridLine) {
 	var lines []*Header
 	for _, line := range g.Ahead[:min(len(g.Ahead), HeaderRows)] {
 		isBelowData := len(lines) > 0 && lines[len(lines)-1].isData // v.IsData may take a request
@@ -84,11 +84,7 @@ func (g *Grid) SkipHeader(v Vocabulary, s Shape, main int) (top []GridLine, boun
 	above, first := v.aboveRows(lines, true)
 	top = g.Ahead[:len(above)]
 
-	named := slices.IndexFunc(top, func(l GridLine) bool {
-		name, _ := s.Cell(l, main)
-		return v.Meanings([]string{name})[0] != 0
-	})
-	switch {
+	switch named := slices.IndexFunc(top, namesMain); {
 	case named >= 0:
 		top = top[:named+1]
 	case first == nil: // the words are rather values of another kind

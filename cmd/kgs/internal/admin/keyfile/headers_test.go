@@ -148,6 +148,7 @@ func TestAStatusThatRepeatsTheNameOfItsColumnIsNoHeader(t *testing.T) {
 func TestALabelMakesATitleOfAllButAKey(t *testing.T) {
 	const table = "name,no\nAnn,770152\n"
 	check.DeepEqual(t, mustRead(t, "Exported on:,2026-05-01\n"+table, pins, "no").texts(), []string{"770152"})
+	check.DeepEqual(t, mustRead(t, "Sorted by:,no\n"+table, pins, "no").texts(), []string{"770152"})
 
 	_, err := read(strings.NewReader("Note:,446124\n"+table), pins, "no")
 	check.Contains(t, fmt.Sprint(err), "line 2 is a header row, but rows are above it")
