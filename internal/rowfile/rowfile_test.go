@@ -83,6 +83,7 @@ func TestFaultsNameTheirLineAndCause(t *testing.T) {
 		"code,reference\nA,1\nVoucher,reference\nB,2\n":                      "line 3 is a second header row",
 		"code,reference\nA,1\nline2;code;reference\n":                        "line 3 is a second header row",
 		"code,reference,note\nA,1,\"\nB,2,\"\nC,3,\n":                        "2 " + errStrayQuotes.Error() + "; 3 " + ErrOpenQuote.Error() + "; 4 C/3",
+		"code,reference,note,,\n\"A\",\"1\",\"\n\"B\",\"2\",\"x\"\n":         "2 " + errStrayQuotes.Error() + "; 3 B/2",
 		"note,code,reference\n\",A,1\n\",B,2\n":                              "2 " + errStrayQuotes.Error(),
 		"code,reference,note\nA,\"1\nB,TV 55\"\n":                            "2 " + errStrayQuotes.Error() + `; 3 B/TV 55"`,
 		"// orders\n[\n {\"code\": \"A\"}\n]\n":                              "line 2: the JSON starts here",

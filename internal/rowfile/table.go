@@ -97,7 +97,7 @@ func (t *Table) spansRows(record []byte, cells []string) bool {
 		}
 
 		// A row may lack its last cells. But a short line that ends the quotes right after a value is a note.
-		isRow := len(parts) >= t.Width || len(parts) > 1 && !strings.Contains(parts[t.Main], `"`)
+		isRow := len(parts) >= t.Width || len(parts) > 1 && !bytes.Contains(Unquoted([]byte(parts[t.Main])), []byte(`"`))
 		if value := strings.Trim(parts[t.Main], Spaces+`"`); isRow && value != "" && t.IsValue(value) {
 			return true
 		}
