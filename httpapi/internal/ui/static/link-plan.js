@@ -70,7 +70,7 @@ export function askWithPlan({
 
     const update = (delay) => follow(delay).catch(() => {}); // a submit reports mistakes
     form.addEventListener("input", () => update(typingDelay));
-    if (firstPath) await update(0); // an empty field can be a change too
+    if (firstPath) update(0); // an empty field can be a change too; waiting for its plan would ignore an early Enter
   }
 
   async function follow(delay) {
