@@ -26,7 +26,7 @@ import (
 // To list one batch, List scans past the ranges of all other batches, which takes milliseconds per page. There
 // is no index from a batch to its ranges, because older releases wrote none.
 
-// listStep is the number of positions that a list spells at a time.
+// listStep is the largest number of positions that a list spells at a time.
 const listStep = 1000
 
 // ListQuery selects a page of codes. A code must match all filters that are set.
@@ -162,7 +162,9 @@ func (l *lister) addRun(next codeID, end uint64, batch *pb.Take) {
 			l.endAt(next)
 			return
 		}
-		next.pos = l.addStep(tier, next, min(end, next.pos+listStep), batch)
+		// A short page needs few positions, unless a filter rejects most codes.
+		step := min(max(l.query.Limit, l.scanned), listStep)
+		next.pos = l.addStep(tier, next, min(end, next.pos+uint64(step)), batch)
 	}
 }
 
