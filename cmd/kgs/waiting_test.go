@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cancelable"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 func TestCommandsSayWhyTheyWait(t *testing.T) {
@@ -58,6 +59,7 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 		"links watch --timeout 1h":                         "most links still redirect",
 		"cluster check --timeout 1h":                       "no leader is known",
 	}
+	stalls, began := proc.WatchStalls(t), time.Now()
 	stderrs := map[string]*clitest.Buffer{}
 	for command := range wants {
 		stderr := &clitest.Buffer{}
@@ -74,6 +76,11 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 
 	for command, stderr := range stderrs {
 		check.AwaitTrue(t, command+" says why it waits", func() bool { return strings.Contains(stderr.String(), ": still waiting: ") })
+
+		// A node that a stall keeps from answering really is silent.
+		if !strings.Contains(stderr.String(), "no leader is known") && stalls.Disturbed(began, time.Now()) {
+			continue
+		}
 		clitest.CheckContains(t, stderr.String(), "no leader is known", wants[command])
 	}
 }

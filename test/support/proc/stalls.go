@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 )
 
@@ -33,16 +34,21 @@ type period struct{ began, ended time.Time }
 
 // WatchStalls records stalls from now until the test ends. It includes the nodes that join later.
 func (c *Cluster) WatchStalls() *Stalls {
-	s := &Stalls{nodes: slices.Clone(c.Nodes), looked: time.Now()}
-	c.stalls = s
+	c.stalls = WatchStalls(c.tb, c.Nodes...)
+	return c.stalls
+}
+
+// WatchStalls records the stalls of the test's own process and of some nodes, from now until the test ends.
+func WatchStalls(tb testing.TB, nodes ...*Node) *Stalls {
+	s := &Stalls{nodes: slices.Clone(nodes), looked: time.Now()}
 
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		for ctx := c.tb.Context(); ctx.Err() == nil; time.Sleep(lookEach) {
+		for ctx := tb.Context(); ctx.Err() == nil; time.Sleep(lookEach) {
 			s.look()
 		}
 	})
-	c.tb.Cleanup(watcher.Wait)
+	tb.Cleanup(watcher.Wait)
 	return s
 }
 
