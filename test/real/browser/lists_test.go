@@ -82,7 +82,7 @@ func TestBulkActions(t *testing.T) {
 
 	command(t, node, "", "links", "update", "k000", "--not-before", "2098-01-01T00:00:00Z")
 	p.click("#to-links", "#select-none", `[aria-label="Select k000"]`, "#bulk-expiry")
-	p.shows("dialog .names", "k000")
+	p.shows("dialog .report", "0 links will change") // k000 has no expiry that an empty field could remove
 	p.enter("dialog [name=expires_at]", "2097-01-31T12:00")
 	p.shows("dialog .report", "such as k000: it would expire before it is active.")
 	p.choose("dialog", "Close")
