@@ -229,6 +229,8 @@ func TestTimelinesAreBounded(t *testing.T) {
 	d.ok(directly(3, groupAt(d.now, 1, "a")))
 	check.Equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]), fmt.Sprint(archive))
 	check.Greater(t, d.m.Work(deleteLink("a")), quiet)
+	each := d.m.WorkOfEach([]*pb.Command{deleteLink("0"), deleteLink("a"), deleteLink("b")})
+	check.Equal(t, [3]int(each), [3]int{quiet, d.m.Work(deleteLink("a")), quiet})
 	span := d.periods(d.now/oneDay*oneDay-(VisitDays-1)*oneDay, VisitDays*oneDay, 1)
 	check.Equal(t, check.Must(d.m.ReportVisits(VisitQuery{VisitRange: span})).Details.People, uint64(VisitDays+10))
 	for number := uint64(4); d.count(store.VisitSums) != 31 || d.hasBacklog(); number++ {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
@@ -69,26 +70,46 @@ func Work(cmd *pb.Command) int {
 
 // Work is like the function [Work], but includes the updates of the list indexes and webhooks
 // that the cluster has. Any goroutine may call it.
-func (m *Machine) Work(cmd *pb.Command) int {
+func (m *Machine) Work(cmd *pb.Command) int { return m.work(m.db, cmd) }
+
+// WorkOfEach returns the [Machine.Work] of each command. A bulk action changes neighboring links, whose visits one
+// reader looks up several times faster than a new iterator for each link.
+func (m *Machine) WorkOfEach(commands []*pb.Command) []int {
+	var rows schema.Getter = m.db
+	if len(commands) > 1 && timelineOf(commands[0]) != "" {
+		if r, err := m.db.Reader(); err == nil { // applying the commands reports a closed store
+			defer r.Close()
+			rows = r
+		}
+	}
+
+	work := make([]int, len(commands))
+	for i, cmd := range commands {
+		work[i] = m.work(rows, cmd)
+	}
+	return work
+}
+
+func (m *Machine) work(rows schema.Getter, cmd *pb.Command) int {
 	if op := cmd.GetExpireLinks(); op != nil {
 		deletion := &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{}}}
 		return 1 + m.Work(deletion)*int(min(op.Limit, linktable.MaxExpire))
 	}
 
 	like := likeAddVisits(cmd)
-	return Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8 + m.timelineWork(cmd)
+	work := Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8
+	if key := timelineOf(cmd); key != "" {
+		work += visittable.MoveWork(rows, key)
+	}
+	return work
 }
 
-// timelineWork is the work of moving the timeline of a link into or out of sums.
-func (m *Machine) timelineWork(cmd *pb.Command) int {
-	key := cmp.Or(cmd.GetDeleteLink().GetKey(), cmd.GetDeleteVisits().GetKey())
+// timelineOf returns the link whose timeline a command moves into or out of sums, or "".
+func timelineOf(cmd *pb.Command) (key string) {
 	if op := cmd.GetUpdateLink(); op.GetSetTags() {
-		key = op.Key
+		return op.Key
 	}
-	if key == "" {
-		return 0
-	}
-	return visittable.MoveWork(m.db, key)
+	return cmp.Or(cmd.GetDeleteLink().GetKey(), cmd.GetDeleteVisits().GetKey())
 }
 
 // SearchWork is the additional work of searching for a link by its URL, if a hundred other

@@ -11,6 +11,7 @@ type Reader struct {
 	s      *state
 	snap   pebbleReader
 	lookup lookup
+	visits lookup // for the table LinkVisits, as in a Batch
 	known  gapSet
 	found  *gapSet // nil if there are none
 	steps  int     // over rows, dead or alive
@@ -31,12 +32,16 @@ func (db *DB) Reader() (*Reader, error) {
 func (r *Reader) Close() error {
 	defer r.s.unref()
 	r.s.gaps.close(r)
-	return errors.Join(r.lookup.close(), r.snap.Close())
+	return errors.Join(r.lookup.close(), r.visits.close(), r.snap.Close())
 }
 
 // Get returns the value of a row. The slice is valid until the next Get.
 func (r *Reader) Get(t Table, key []byte) (value []byte, ok bool, err error) {
-	value, ok, err = r.lookup.get(r.snap, t, key)
+	lookup := &r.lookup
+	if t == LinkVisits {
+		lookup = &r.visits
+	}
+	value, ok, err = lookup.get(r.snap, t, key)
 	return value, ok, readError(r.s.dir, err)
 }
 

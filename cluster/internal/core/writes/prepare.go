@@ -20,13 +20,14 @@ import (
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, policy keyPolicy, wait issuer.WaitMode) *prepared {
 	commands = l.resolveKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
+	work := l.Machine.WorkOfEach(commands)
 
 	var needKeys []int // the indexes of the new links that get a generated key
 	for i, cmd := range commands {
 		link := cmd.GetCreateLink()
 		size := proto.Size(cmd)
 		// A command that is slow to apply counts as a large one, so that fewer share its entry.
-		p.bytes += max(size, l.Machine.Work(cmd)*workBytes)
+		p.bytes += max(size, work[i]*workBytes)
 
 		// A client may ask for an existing link with the same URL instead of a new one. The state
 		// machine then searches for it, which is slow too.

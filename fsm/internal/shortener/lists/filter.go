@@ -100,8 +100,8 @@ func (f *LinkFilter) searches() []linkSearch {
 	return searches
 }
 
-// match returns the link in a row, or nil if it is deleted or the filter does not select it.
-func (l *listing) match(id, row []byte) (link *pb.Link, deleted bool, err error) {
+// match returns the link in a row of a source, or nil if it is deleted or the filter does not select it.
+func (l *listing) match(s source, id, row []byte) (link *pb.Link, deleted bool, err error) {
 	if l.Domain != "" && !schema.InDomain(string(id), l.Domain) {
 		return nil, false, nil
 	}
@@ -121,7 +121,7 @@ func (l *listing) match(id, row []byte) (link *pb.Link, deleted bool, err error)
 		return nil, false, err
 	}
 
-	if l.Visited != nil {
+	if l.Visited != nil && !s.isVisited {
 		if visits, err := l.visits(string(id)); err != nil || (visits.People() > 0) != *l.Visited {
 			return nil, false, err
 		}

@@ -160,7 +160,7 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 		default:
 		}
 
-		link, deleted, err := l.match(key, row)
+		link, deleted, err := l.match(s, key, row)
 		if link != nil && s.rest != nil {
 			var placed bool
 			placed, err = l.isAt(position, key, link)

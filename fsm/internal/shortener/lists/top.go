@@ -138,7 +138,7 @@ func (l *listing) offerRow(r *ranking, key, row []byte) error {
 		return err
 	}
 
-	link, _, err := l.match(key, row)
+	link, _, err := l.match(source{}, key, row)
 	if link != nil {
 		r.offer(VisitedLink{KeyedLink{string(key), link}, count})
 	}
