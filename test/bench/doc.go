@@ -11,6 +11,7 @@
 //	make bench SUITE=storms    faults while the calls of the client libraries keep arriving; see TestP9_Storms
 //
 // ONLY=REGEXP chooses rows, curves or steps, and LINKS the size. The workflow soak.yml runs each SUITE every week.
+// BenchmarkListCodes in test/real/process measures how fast kgs codes list prints a million voucher codes.
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
 // loopback with their data on a real disk: kgs as built by make build; etcd, NATS, the echo server and the bare raft
