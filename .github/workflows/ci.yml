@@ -39,7 +39,7 @@ jobs:
         with:
           init-shell: none
       # Without root, .ci/run cannot install these. The runner has a browser and a C compiler.
-      - run: sudo apt-get update -qq && sudo apt-get install -yqq --no-install-recommends fish rpm strace zsh
+      - run: sudo apt-get update -qq && sudo apt-get install -yqq --no-install-recommends fish rpm spin strace zsh
       - run: .ci/run
         env:
           KGS_REPRODUCE: 1

@@ -30,7 +30,7 @@ jobs:
           name: soak
           path: bin/soak/*.log
 
-  # The other suites that .ci/run leaves out, each on a machine of its own.
+  # The other suites that .ci/run leaves out, each on a machine of its own. bench-large needs a larger disk.
   weekly:
     if: github.event.schedule != '17 2 * * *'
     runs-on: ubuntu-24.04
@@ -39,12 +39,13 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          - make soak ARGS=stalls
+          - .ci/run make soak ARGS=stalls
           - make fuzz FUZZTIME=2m
           - make mutants
           - make mutants ARGS=-sim
           - make mutants ARGS=-swarm
           - make mutants ARGS=-callers
+          - go test -C test/bench ./... && make bench ROUNDS=1 SECONDS=2 FILL=200000
           - make bench SUITE=growth
           - make bench SUITE=aged
           - make bench SUITE=mailing
@@ -65,5 +66,18 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: sudo apt-get update -qq && sudo apt-get install -yqq --no-install-recommends fish postgresql redis-server rpm strace zsh
       - run: make httpapi/typescript/node_modules
       - run: ${{ matrix.command }}
+      - name: Keep the inputs and stalls of failed runs
+        if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: weekly-${{ strategy.job-index }}
+          if-no-files-found: ignore
+          path: |
+            bin/soak/*.log
+            **/testdata/fuzz
