@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,16 +86,27 @@ func TestCommandsSayWhyTheyWait(t *testing.T) {
 	}
 }
 
-// slowIssuer returns the URL of a ready node that takes a long time to issue a key. It also serves as a proxy.
+// slowIssuer returns the URL of a ready node that issues a key only after it has been probed twice, so a command has
+// judged the first probe by then. It also serves as a proxy.
 func slowIssuer(t *testing.T) string {
 	if testing.Short() {
 		t.Skip("the node is silent for some seconds")
 	}
 
+	var probes atomic.Int32
+	probed := make(chan struct{})
 	return clitest.SlowAPI(t, map[string]http.HandlerFunc{
-		"GET /readyz": clitest.Answer(http.StatusOK, "ready"),
+		"GET /readyz": func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("verbose") && probes.Add(1) == 2 {
+				close(probed)
+			}
+			clitest.Answer(http.StatusOK, "ready")(w, r)
+		},
 		"POST /v1/keys": func(w http.ResponseWriter, r *http.Request) {
-			time.Sleep(8 * time.Second)
+			select {
+			case <-probed:
+			case <-r.Context().Done():
+			}
 			clitest.Answer(http.StatusCreated, `{"keys":["abcdef"]}`)(w, r)
 		},
 	})
@@ -104,7 +116,7 @@ func slowIssuer(t *testing.T) string {
 func TestSlowCallBlamesNoOtherAddress(t *testing.T) {
 	t.Parallel()
 
-	got := kgs.Run(t, "", "keys", "take", "--timeout", "20s", "--addr", slowIssuer(t)+","+ports.Reserve(t))
+	got := kgs.Run(t, "", "keys", "take", "--timeout", "1m", "--addr", slowIssuer(t)+","+ports.Reserve(t))
 
 	check.Equal(t, got, clitest.Result{Stdout: "abcdef\n"})
 }
