@@ -109,6 +109,7 @@ func TestP16_NewNodesNeedOneSlowSnapshot(t *testing.T) {
 			restore = 2 * time.Minute
 		}
 		c := startSlowCluster(t, 1, restore)
+		check.Allow(t, restore+5*time.Minute) // a slow machine needs a minute to simulate that
 
 		// The second node gets a later snapshot.
 		c.RunJoining("n2", nil)

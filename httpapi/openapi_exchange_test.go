@@ -136,7 +136,10 @@ func (x *exchanger) sendAs(terms *pb.CreateToken, o operation) exchange {
 
 func (x *exchanger) sendTo(s *Server, o operation, headers ...string) exchange {
 	x.t.Helper()
-	o.target, o.body = x.fill(o.target), x.fill(o.body)
+	o.target = x.fill(o.target)
+	if len(o.body) <= maxReturnBody { // tooLargeBody has nothing to fill in, and is slow to search
+		o.body = x.fill(o.body)
+	}
 	r := httptest.NewRequest(o.method, o.target, strings.NewReader(o.body))
 	if o.body == slowBody {
 		r.Body = io.NopCloser(iotest.ErrReader(os.ErrDeadlineExceeded))

@@ -63,6 +63,11 @@ func (withoutSums) SumVisits(context.Context, cluster.Level, string, string) (*p
 	return nil, cluster.ErrDiskFull
 }
 
+// Visits saves the lookups, which would take a third of the test's time.
+func (withoutSums) Visits(_ context.Context, _ cluster.Level, key string) (string, *pb.Visits, error) {
+	return key, &pb.Visits{}, nil
+}
+
 // writerFunc is a client that reads its response late.
 type writerFunc func()
 
