@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
@@ -85,7 +86,13 @@ func (r *run) sweepLinks(keys []string) {
 		sweeping.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
 				for _, n := range r.cluster.Nodes {
+					began := time.Now()
 					url, err := readBoth(n, keys[i])
+
+					// Only the leader can confirm that a link is absent, and a stall may have deposed the leader.
+					if (client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeTimeout)) && r.hasStalled(began) {
+						err = oracle.ErrNotRead
+					}
 					read.Store([2]string{n.ID, keys[i]}, reading{url, err})
 				}
 			}
