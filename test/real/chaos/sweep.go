@@ -88,12 +88,7 @@ func (r *run) sweepLinks(keys []string) {
 				for _, n := range r.cluster.Nodes {
 					began := time.Now()
 					url, err := readBoth(n, keys[i])
-
-					// Only the leader can confirm that a link is absent, and a stall may have deposed the leader.
-					if (client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeTimeout)) && r.hasStalled(began) {
-						err = oracle.ErrNotRead
-					}
-					read.Store([2]string{n.ID, keys[i]}, reading{url, err})
+					read.Store([2]string{n.ID, keys[i]}, reading{url, excuseStall(err, r.hasStalled(began))})
 				}
 			}
 		})
@@ -112,6 +107,15 @@ func (r *run) sweepLinks(keys []string) {
 		return got.url, got.url != "", got.err
 	}, ids))
 	r.checked(oracleSweep, len(keys)*len(ids))
+}
+
+// excuseStall turns the lack of a leader after a stall into [oracle.ErrNotRead]. Only the leader can confirm that a
+// link is absent, and the stall may have deposed the leader. The other nodes' answers are still judged.
+func excuseStall(err error, hasStalled bool) error {
+	if hasStalled && (client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeTimeout)) {
+		return oracle.ErrNotRead
+	}
+	return err
 }
 
 // readBoth reads a link by its redirect and through the API. The node has caught up, so it need not ask the leader.

@@ -18,7 +18,7 @@ func Names(h *History, r Rules) []string {
 	return slices.Sorted(maps.Keys(links))
 }
 
-// ErrNotRead is for Sweep's read: nobody has looked.
+// ErrNotRead is for Sweep's read: nobody has seen the link on this node. The other nodes are still judged.
 var ErrNotRead = errors.New("not read")
 
 // Sweep compares every link as it is on every node, once all is quiet, with what clients
@@ -36,11 +36,11 @@ func Sweep(h *History, r Rules, read func(node, key string) (url string, found b
 	var violations []Violation
 	for _, key := range Names(h, r) {
 		ends := past.end(key)
-		first := ""
-		for i, node := range nodes {
+		var firstNode, firstURL string
+		for _, node := range nodes {
 			url, found, err := read(node, key)
 			if errors.Is(err, ErrNotRead) {
-				break
+				continue
 			}
 			if !found {
 				url = ""
@@ -51,11 +51,11 @@ func Sweep(h *History, r Rules, read func(node, key string) (url string, found b
 				text = fmt.Sprintf("cannot be read: %v", err)
 			case !ends[url] && (past.links[key].certain() || !somewhere[url]):
 				text = fmt.Sprintf("is %q, want %q (\"\" is not found)", url, slices.Sorted(maps.Keys(ends)))
-			case i > 0 && url != first:
-				text = fmt.Sprintf("is %q, on %s %q", url, nodes[0], first)
+			case firstNode != "" && url != firstURL:
+				text = fmt.Sprintf("is %q, on %s %q", url, firstNode, firstURL)
 			}
-			if i == 0 {
-				first = url
+			if firstNode == "" {
+				firstNode, firstURL = node, url
 			}
 			if text != "" {
 				violations = append(violations, Violation{"sweep", fmt.Sprintf("%s on %s %s", key, node, text)})
