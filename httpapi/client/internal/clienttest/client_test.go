@@ -65,20 +65,23 @@ func TestKeys(t *testing.T) {
 	check.Equal(t, must(c.Return(ctx, keys.Receipt, keys.Keys))(t), 2)
 }
 
-// One Return accepts all keys of one Take.
+// One Return accepts all keys of one Take. In real time, a busy machine could outlast the call's timeout.
 func TestReturnOfMany(t *testing.T) {
 	if testing.Short() {
-		t.Skip("under the race detector, a return of 100,000 keys outlasts its timeout")
+		t.Skip("a return of 100,000 keys is slow under the race detector")
 	}
 
-	c, ctx := connect(t, startNode(t)), t.Context()
-	must(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "long", Alphabet: "0123456789", Length: 16}))(t)
-	keys := must(c.Take(ctx, "long", 100_000))(t)
+	check.Bubble(t, func(t *testing.T) {
+		c, _ := serve(t, false, nodes{{healthy}}).client(t, client.Config{})
+		ctx := t.Context()
+		must(c.CreateKeyspace(ctx, client.NewKeyspace{Name: "long", Alphabet: "0123456789", Length: 16}))(t)
+		keys := must(c.Take(ctx, "long", 100_000))(t)
 
-	for range 2 { // the second time, the node repeats its earlier results
-		check.Equal(t, must(c.Return(ctx, keys.Receipt, keys.Keys, client.WithIdempotencyKey("K")))(t), len(keys.Keys))
-	}
-	check.Equal(t, must(c.Inspect(ctx, "long", keys.Keys[len(keys.Keys)-1]))(t).Purpose, "returned")
+		for range 2 { // the second time, the node repeats its earlier results
+			check.Equal(t, must(c.Return(ctx, keys.Receipt, keys.Keys, client.WithIdempotencyKey("K")))(t), len(keys.Keys))
+		}
+		check.Equal(t, must(c.Inspect(ctx, "long", keys.Keys[len(keys.Keys)-1]))(t).Purpose, "returned")
+	})
 }
 
 // The receipt of many leases is long, and each part of a return repeats it.
