@@ -88,7 +88,10 @@ func (r *run) sweepLinks(keys []string) {
 				for _, n := range r.cluster.Nodes {
 					began := time.Now()
 					url, err := readBoth(n, keys[i])
-					read.Store([2]string{n.ID, keys[i]}, reading{url, excuseStall(err, r.hasStalled(began))})
+					if err != nil { // looking for a stall reads /proc, which is too slow for every link
+						err = excuseStall(err, r.hasStalled(began))
+					}
+					read.Store([2]string{n.ID, keys[i]}, reading{url, err})
 				}
 			}
 		})
