@@ -87,10 +87,7 @@ func (r *run) sweepLinks(keys []string) {
 			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
 				for _, n := range r.cluster.Nodes {
 					began := time.Now()
-					url, err := readBoth(n, keys[i])
-					if err != nil { // looking for a stall reads /proc, which is too slow for every link
-						err = excuseStall(err, r.hasStalled(began))
-					}
+					url, err := readBoth(n.URL, keys[i], func() bool { return r.hasStalled(began) })
 					read.Store([2]string{n.ID, keys[i]}, reading{url, err})
 				}
 			}
@@ -112,25 +109,28 @@ func (r *run) sweepLinks(keys []string) {
 	r.checked(oracleSweep, len(keys)*len(ids))
 }
 
-// excuseStall turns the lack of a leader after a stall into [oracle.ErrNotRead]. Only the leader can confirm that a
-// link is absent, and the stall may have deposed the leader. The other nodes' answers are still judged.
-func excuseStall(err error, hasStalled bool) error {
-	if hasStalled && (client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeTimeout)) {
-		return oracle.ErrNotRead
+// readBoth reads a link from a node by its redirect and through the API, and returns "" if the link is absent.
+//
+// The node has caught up, so it asks the leader only about a link that it lacks. A stall may have deposed the leader.
+// So after a stall, a read that finds no leader shows that the link is absent, and the oracle judges that.
+// hasStalled reads /proc, which is too slow for every link.
+func readBoth(nodeURL, key string, hasStalled func() bool) (string, error) {
+	isAbsent := func(err error) bool {
+		lacksLeader := client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeTimeout)
+		return client.HasCode(err, "link_not_found") || lacksLeader && hasStalled()
 	}
-	return err
-}
+	get := func(path string) (plainAnswer, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+		defer cancel()
+		return plainRequest(ctx, http.MethodGet, nodeURL+path, "")
+	}
 
-// readBoth reads a link by its redirect and through the API. The node has caught up, so it need not ask the leader.
-func readBoth(n *proc.Node, key string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-	defer cancel()
-	redirect, err := plainRequest(ctx, http.MethodGet, n.URL+"/"+key, "")
-	if err != nil && !client.HasCode(err, "link_not_found") {
+	redirect, err := get("/" + key)
+	if err != nil && !isAbsent(err) {
 		return "", err
 	}
-	shown, err := plainRequest(ctx, http.MethodGet, n.URL+"/v1/links/"+key+"?consistency=local", "")
-	if err != nil && !client.HasCode(err, "link_not_found") {
+	shown, err := get("/v1/links/" + key + "?consistency=local")
+	if err != nil && !isAbsent(err) {
 		return "", err
 	}
 	var stored client.Link
