@@ -30,7 +30,7 @@ jobs:
           name: soak
           path: bin/soak/*.log
 
-  # The other suites that .ci/run leaves out, each on a machine of its own. bench-large needs a larger disk.
+  # The other suites that .ci/run leaves out, each on a machine of its own.
   weekly:
     if: github.event.schedule != '17 2 * * *'
     runs-on: ubuntu-24.04
@@ -52,6 +52,7 @@ jobs:
           - make bench SUITE=records
           - make bench SUITE=overload
           - make bench SUITE=storms
+          - make bench-large LINKS=5000000 # the default needs a larger disk
           - go test -run '^$' -bench . -benchtime 1x -timeout 0 ./...
           - KGS_SHOP_VOUCHERS=10000 go test -run TestShops -v -timeout 0 ./test/real/clients
     steps:

@@ -3,14 +3,15 @@
 //	make bench                 the table; ROUNDS, SECONDS, LINKS and FILL change its duration
 //	make bench-against         compares this tree with the build of another commit
 //	make bench-large           joins, a failover, a backup, and its restore into the same and a new cluster, with 50 million links
-//	make bench SUITE=growth    curves over used keys, aliases and exclusions
+//	make bench SUITE=growth    costs as used keys, aliases, exclusions and the items of a command grow
 //	make bench SUITE=aged      redirects, reports and the tasks of admins on a large cluster with DAYS (365) days of visits
 //	make bench SUITE=mailing   redirects to a quarter of all links, and the visits that a stop or a crash then loses
 //	make bench SUITE=records   the memory of idempotency records, and the speed of writes while the records expire
 //	make bench SUITE=overload  one, three and ten times the capacity of each kind of request
 //	make bench SUITE=storms    faults while the calls of the client libraries keep arriving; see TestP9_Storms
 //
-// ONLY=REGEXP chooses rows, curves or steps, and LINKS the size. The workflow soak.yml runs each SUITE every week.
+// ONLY=REGEXP chooses rows, curves or steps, and LINKS the size. Every week, the workflow soak.yml runs each SUITE, and
+// bench-large with a tenth of the links.
 // BenchmarkListCodes in test/real/process measures how fast kgs codes list prints a million voucher codes.
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
@@ -129,6 +130,7 @@
 //     time per visit. They assume one core per node, and ignore the network and TLS; TestAged has the formula. Visits
 //     that are spread evenly over the links gain least from more nodes, because few of these visits share a write.
 //   - make bench SUITE=growth ONLY=fill counts the attempts per link as a key space fills up, in kgs and with random keys.
+//   - make bench SUITE=growth ONLY=commands fails if a command needs over twice the CPU time per item with ten times the items.
 //   - In batch-etcd, etcd only runs for a round's seconds, while kgs creates FILL links.
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
 //   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects.
