@@ -227,7 +227,7 @@ func (l *large) fillKeys(put putRow) {
 	}
 	for _, r := range runs {
 		if r.used != nil {
-			r.used.To = r.to
+			r.used.To, r.used.Index = r.to, l.index
 			check.NoError(l.t, put(store.UsedKeys, schema.PositionKey(r.space, r.from), check.Must(schema.Marshal(r.used))))
 		}
 	}
