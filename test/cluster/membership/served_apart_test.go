@@ -380,7 +380,8 @@ func resume(t *testing.T, n *cluster.Node) {
 	check.NoError(t, err)
 }
 
-// The follower's state shows a buffer as leased, whose keys the leader has released since.
+// The follower's state shows keys as leased that are free again: a buffer that the leader has released, and the keys
+// of a job. The job has retried its request, so a report would include the job's keys, and burn them.
 func TestP14_AnOrdinaryRejoinCostsNothing(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"damaged", "intact", "removed", "an old copy", "forced"} {
@@ -391,6 +392,9 @@ func TestP14_AnOrdinaryRejoinCostsNothing(t *testing.T) {
 				c.WaitLeader()
 				n := c.TransferTo(t, "n1")
 				code := openShop(t, c)[1]
+				job := cluster.TakeRequest{Keyspace: "orders", Count: 100, Idempotency: harness.Idem("nightly")}
+				check.Must(n.TakeKeys(harness.Patient(t), job))
+				taken := check.Must(n.TakeKeys(harness.Patient(t), job))
 				c.WaitEqual(t)
 				c.Stop("n3")
 				cfg := c.Config("n3")
@@ -411,6 +415,7 @@ func TestP14_AnOrdinaryRejoinCostsNothing(t *testing.T) {
 					c.Stop("n3")
 				}
 
+				check.NoError(t, n.ReturnKeys(harness.Patient(t), "", taken.Receipt, harness.List(taken), nil).Err)
 				c.TransferTo(t, "n2")
 				if how == "forced" {
 					check.Must(cluster.ForceRejoin(cfg))

@@ -72,7 +72,11 @@ var syncs = []bug{
 		words: "a snapshot from the leader is never synced",
 		edits: []edit{
 			{"cluster/internal/storage/snapshots/received.go", " f.Sync(),", ""},
+			// Pebble's wrapper syncs in Close.
+			{"cluster/internal/storage/snapshots/received.go", "	f = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: bytesPerSync})\n", ""},
 			{"cluster/internal/storage/snapshots/sink.go", " k.file.Sync(),", ""}},
+		pkg:     "./cluster/internal/storage/snapshots",
+		run:     "TestAPowerLossNeverLeavesANoteWithoutItsStream",
 		profile: "writes",
 	},
 	{

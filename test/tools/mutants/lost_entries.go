@@ -69,7 +69,7 @@ var lostEntries = []bug{
 	},
 	{
 		name:    "every-rejoin-reports",
-		words:   "an ordinary rejoin burns the keys that the leader has released since",
+		words:   "an ordinary rejoin burns the keys that a caller has returned since",
 		edits:   []edit{{"cluster/internal/admin/recovery/apart.go", "	if hash, isKnown := cluster.EntryHashes[end.last.index]; isKnown && bytes.Equal(hash, end.last.hash) {\n		return false\n", "	if true {\n		return true\n"}},
 		pkg:     "./test/cluster/membership",
 		run:     "TestP14_AnOrdinaryRejoinCostsNothing",

@@ -121,8 +121,8 @@ func TestAWithdrawnSnapshotStaysOnlyIfItWasRestored(t *testing.T) {
 	}
 }
 
-// A power loss keeps any subset of the names that were not synced. Metadata without its stream would stop
-// every start.
+// A power loss keeps any subset of the names and data that were not synced. Metadata without its whole stream
+// would stop every start.
 func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
 	leader.apply(20)
@@ -153,6 +153,9 @@ func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 		if names, _ := left.List("/snapshots"); slices.Contains(names, k.ID()+".json") {
 			if all++; !slices.Contains(names, k.ID()+".data") {
 				t.Fatalf("a power loss leaves %v, want %q in it", names, k.ID()+".data")
+			}
+			if stream := check.Must(io.ReadAll(check.Must(left.Open(k.data())))); !bytes.Equal(stream, data) {
+				t.Fatalf("a power loss leaves a note with a damaged stream of %d bytes, want the %d that arrived", len(stream), len(data))
 			}
 		}
 	}
