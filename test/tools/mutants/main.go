@@ -25,8 +25,8 @@
 //   - restriction-refuses-returns: a user who returns keys of a restricted key space
 //   - gap-refuses-leases: one request for more keys than a recovery's margin
 //   - margin-ignores-words: blocked words, and a lost history that uses nearly the whole margin
-//   - changes-overtake-checks, snapshot-dropped-early, commit-beyond-sent, members-by-flushed-state: more
-//     seeds
+//   - changes-overtake-checks, snapshot-dropped-early, commit-beyond-sent, members-by-flushed-state,
+//     floor-is-dropped: more seeds
 package main
 
 import (

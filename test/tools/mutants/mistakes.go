@@ -65,6 +65,8 @@ var unguarded = []bug{
 		name:    "floor-is-dropped",
 		words:   "a recovery with a floor stops for nodes that have written more",
 		edits:   []edit{{"cluster/internal/storage/identity/recover.go", "		case r.Floor:\n", "		case false:\n"}},
+		pkg:     "./test/cluster/membership",
+		run:     "TestARecoveryWithAFloorWins",
 		profile: sim.Mistakes,
 	},
 	{
