@@ -56,6 +56,8 @@ func restoreBackup(r *run) []*proc.Node {
 		l.doubtful.Store(true)
 	}
 	r.heal()
+	r.probes.Wait() // heal waits only for the first probe, but the sweep reads the links of all
+	r.awaitApplied()
 	r.sweepLinks(r.changedSince(backup.Call))
 	r.checkBurned(lost)
 	return nil
