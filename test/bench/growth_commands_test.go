@@ -16,6 +16,8 @@ const (
 	// that grows with the square of the items approaches 10.
 	commandGrowth = 2
 	commandRounds = 3
+
+	maxCommandItems = 100_000 // the most keys that one command takes
 )
 
 // bulkCommand is a command line that works on many items. The word N in it stands for their number.
@@ -47,7 +49,7 @@ var bulkCommands = []bulkCommand{
 // overCommands fails if the cost per item of a command grows with the number of items. It compares a twentieth of
 // LINKS with a tenth of that. The commands use the Go client and the HTTP API, so the rows guard those too.
 func (g *growth) overCommands() {
-	count := max(10, g.links/20)
+	count := min(max(10, g.links/20), maxCommandItems)
 	larger, smaller := map[string][]float64{}, map[string][]float64{}
 	for range commandRounds {
 		g.runBulkCommands(count/10, smaller)
