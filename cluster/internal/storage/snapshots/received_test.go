@@ -139,7 +139,8 @@ func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 	if follower.snaps, err = New(errorfs.Wrap(files, crash), "/snapshots", follower.db); err != nil {
 		t.Fatal(err)
 	}
-	arrived, err := follower.snaps.Receive(t.Context(), raftlog.Position{Index: 20, Term: 1}, bytes.NewReader(data), int64(len(data)))
+	sent := bytes.Clone(data) // under the race detector, Pebble's MemFS changes the bytes that it is given
+	arrived, err := follower.snaps.Receive(t.Context(), raftlog.Position{Index: 20, Term: 1}, bytes.NewReader(sent), int64(len(data)))
 	if err != nil {
 		t.Fatal(err)
 	}
